@@ -9,23 +9,31 @@ PreparedRequest prepare_produce(const ProduceArguments& arguments, std::int16_t 
   using Request = protocol::ProduceRequest;
   std::vector<Request::PartitionProduceData> batches;
   batches.reserve(arguments.batches.size());
-  for (const PartitionBatch& batch : arguments.batches) batches.push_back({batch.index, batch.records});
-  const Request::TopicProduceData topic{.name = arguments.topic, .partition_data = batches};
-  return prepare(Request{arguments.transactional_id, arguments.acks, kRequestTimeoutMs, {&topic, 1}}, version,
-                 client_id);
+  std::vector<Request::TopicProduceData> topics;  // they point into `batches`
+  for (const PartitionBatch& batch : arguments.batches) {
+    batches.push_back({batch.index, batch.records});
+    const std::string_view name = batch.topic.empty() ? arguments.topic : batch.topic;
+    if (topics.empty() || topics.back().name != name) topics.push_back({.name = name});
+    topics.back().partition_data = std::span(batches).last(topics.back().partition_data.size() + 1);
+  }
+  return prepare(Request{arguments.transactional_id, arguments.acks, kRequestTimeoutMs, topics}, version, client_id);
 }
 
-Outcome<std::vector<ProduceResult>> decode_produce(ByteView frame, std::int16_t version, protocol::Arena& arena) {
+Outcome<std::vector<ProduceResult>> decode_produce(ByteView frame, std::int16_t version, protocol::Arena& arena,
+                                                   std::size_t topics_max) {
   arena.reset();
   TRY(const auto response, decode_response<protocol::ProduceResponse>(frame, version, arena));
   std::vector<ProduceResult> results;
-  if (response.responses.size() != 1) return Failure{"a Produce response is not for one topic"};
-  const auto partitions = response.responses.front().partition_responses;
-  results.reserve(partitions.size());
-  for (const auto& partition : partitions) {
-    const auto& details = partition.record_errors;
-    results.push_back({partition.index, partition.error_code, partition.base_offset,
-                       details.empty() ? partition.error_message : details.front().batch_index_error_message});
+  if (response.responses.empty() || response.responses.size() > topics_max)
+    return Failure{"a Produce response has the wrong number of topics"};
+  results.reserve(response.responses.front().partition_responses.size());
+  for (const auto& topic : response.responses) {
+    for (const auto& partition : topic.partition_responses) {
+      const auto& details = partition.record_errors;
+      results.push_back({partition.index, partition.error_code, partition.base_offset,
+                         details.empty() ? partition.error_message : details.front().batch_index_error_message,
+                         topic.name});
+    }
   }
   return results;
 }

@@ -142,7 +142,7 @@ TEST_F(AutomaticRelocation, DiscardsItsCopiesWhenAnotherJobsSyncFails) {
   expect_intact(world);
 }
 
-TEST_F(AutomaticRelocation, OnePartitionsFailureDoesNotHoldUpTheOthers) {
+TEST_F(AutomaticRelocation, APartitionThatCannotMoveNeitherStopsTheOthersNorFillsTheDisk) {
   std::string broken;
   disk.observe([&](const MemoryCall& call) {
     if (broken.empty() && call.operation == Operation::kWrite && call.path.starts_with(kRelocatedDirectory))
@@ -152,14 +152,16 @@ TEST_F(AutomaticRelocation, OnePartitionsFailureDoesNotHoldUpTheOthers) {
   world.clean(1000);
   disk.observe({});
   disk.plan({.operation = Operation::kWrite, .path_prefix = broken, .for_ever = true});
-  interleave(100);
-  world.clean(1000, 12);
+  interleave(400);
+  const std::int64_t before_bytes = used_bytes();
+  world.clean(1000, 40);
   EXPECT_EQ(boundary(0), 9);
-  EXPECT_GT(boundary(1), 95);
-  EXPECT_EQ(world.counters().errors, 1) << "it is not retried in every round";
+  EXPECT_GT(boundary(1), 100);
+  EXPECT_LT(used_bytes(), before_bytes * 3 / 2);
+  EXPECT_EQ(world.counters().errors, 3) << "it is not retried in every round";
   disk.clear_faults();
-  world.clean(60'000, 3);
-  EXPECT_GT(boundary(0), 95);
+  world.clean(60'000, 30);
+  EXPECT_GT(boundary(0), 390);
   expect_intact(world);
 }
 

@@ -232,7 +232,7 @@ Result<void> Cleaner::schedule_relocation(const Survey& survey, RelocationPlan p
   const bool gives_way = has_optional_moves_ && ScatterPlanner::must_give_way(plan, pressure, 0);
   if (relocation_.has_planned_work() && !gives_way) return protocol::ok();
   const bool is_extended = scatter_->extend(plan, round);
-  if (plan.needs_reserve) TRY_DO(access_.store().layout().release_reserve());
+  if (plan.needs_reserve && !plan.boundaries.empty()) TRY_DO(access_.store().layout().release_reserve());
   has_optional_moves_ = is_extended;
   relocation_.schedule(survey, plan);
   return protocol::ok();

@@ -22,10 +22,13 @@ constexpr std::int64_t kCopyBytesPerCatalogByte = 32;
 constexpr std::int64_t kSmallBytesPerSurveyedPartition = std::int64_t{4} << 10;
 constexpr std::int64_t kExpiresSoonMs = std::int64_t{10} * 60 * 1000;
 constexpr std::int64_t kFailurePauseMs = 60'000;
+/// Moves that free space are retried at once, until they have failed this often.
+constexpr int kFailuresBeforePause = 3;
 /// A large disk has room for optional copies even at the usage that makes the cleaner eager.
 constexpr std::int64_t kSpaceFloorBytesMax = std::int64_t{16} << 30;
 /// A file is emptied once duplicates take one byte in this many.
 constexpr std::int64_t kFileBytesPerDuplicateByte = 4;
+constexpr std::int64_t kLiveBytesPerDuplicateByte = 3;
 
 /// Whether the records up to the end of the span will soon be deleted.
 bool expires_shortly(const SurveyedPartition& partition, const Span& span, std::int64_t now_ms) {
@@ -64,17 +67,27 @@ std::int64_t unmoved_bytes(const Survey& survey, const NewBoundaries& boundaries
   return bytes;
 }
 
+/// A partition that cannot move, for example because it is corrupt, keeps the duplicates of all others on the disk.
+bool has_too_many_duplicates(const ScatterPlanner::Round& round) {
+  std::int64_t excess_bytes = -2 * round.files.front().bytes;
+  for (const SurveyedPartition& partition : round.survey) {
+    excess_bytes -= partition.live_bytes() / kLiveBytesPerDuplicateByte;
+    for (const Span& span : partition.duplicates) excess_bytes += span.bytes;
+  }
+  return excess_bytes > 0;
+}
+
 /// The records that keep the sealed files with many duplicates on the disk.
 NewBoundaries find_remainders(const ScatterPlanner::Round& round) {
   std::map<LogPosition, std::int64_t> duplicate_bytes;
   for (const SurveyedPartition& partition : round.survey)
     for (const Span& span : partition.duplicates) duplicate_bytes[*span.log_file] += span.bytes + span.framing_bytes;
   std::set<LogPosition> wasteful;
-  std::int64_t wasted_bytes = 0;
+  std::int64_t freed_bytes = 0;
   for (const SharedFile& file : round.files) {
     if (file.active || duplicate_bytes[file.position] * kFileBytesPerDuplicateByte <= file.bytes) continue;
     wasteful.insert(file.position);
-    wasted_bytes += duplicate_bytes[file.position];
+    freed_bytes += file.bytes;
   }
   NewBoundaries remainders;
   for (std::size_t index = 0; index < round.survey.size() && !wasteful.empty(); ++index) {
@@ -85,7 +98,7 @@ NewBoundaries find_remainders(const ScatterPlanner::Round& round) {
         remainders[index] = std::min(span.end, partition.high_watermark);
   }
   // A partition moves from its start, and a few files are not worth moving a long history for.
-  if (unmoved_bytes(round.survey, remainders) > kFileBytesPerDuplicateByte * wasted_bytes) remainders.clear();
+  if (unmoved_bytes(round.survey, remainders) > freed_bytes && !has_too_many_duplicates(round)) remainders.clear();
   return remainders;
 }
 
@@ -108,19 +121,26 @@ bool ScatterPlanner::extend(RelocationPlan& plan, const Round& round) {
   const bool was_due = is_due(round.appended);
   if (was_due) planned_at_ = round.appended;
   partition_count_ = std::ssize(round.survey);
-  std::erase_if(failed_at_ms_,
-                [&](const auto& each) { return std::abs(round.now_ms - each.second) >= kFailurePauseMs; });
+  std::erase_if(failures_,
+                [&](const auto& each) { return std::abs(round.now_ms - each.second.at_ms) >= kFailurePauseMs; });
+  const auto drop_failed = [&](Boundaries& boundaries, int count_min) {
+    std::erase_if(boundaries, [&](const auto& each) {
+      const auto failure = failures_.find(round.survey[each.first].id);
+      return failure != failures_.end() && failure->second.count >= count_min;
+    });
+  };
+  if (!round.pressure.full) drop_failed(plan.boundaries, kFailuresBeforePause);
   if (round.files.empty() || round.files.back().position.value + round.files.back().bytes < tail_bytes_ / 2)
     return false;
 
-  Boundaries wanted = find_scattered(round);
+  Boundaries wanted = has_too_many_duplicates(round) ? Boundaries{} : find_scattered(round);
   if (was_due || unmoved_bytes(round.survey, wanted) >= tail_bytes_ / 2) {
     planned_at_ = round.appended;
   } else {
     wanted.clear();
   }
   wanted.merge(find_remainders(round));
-  std::erase_if(wanted, [&](const auto& each) { return failed_at_ms_.contains(round.survey[each.first].id); });
+  drop_failed(wanted, 1);
   wanted = limit_to_oldest_files(round, std::move(wanted));
   if (wanted.empty()) return false;
 
@@ -134,6 +154,11 @@ bool ScatterPlanner::extend(RelocationPlan& plan, const Round& round) {
 
 std::int64_t ScatterPlanner::backlog_bytes(const Round& round) const {
   return unmoved_bytes(round.survey, find_scattered(round));
+}
+
+void ScatterPlanner::note_failure(PartitionId partition, std::int64_t now_ms) {
+  Failures& failures = failures_[partition];
+  failures = {now_ms, std::min(failures.count + 1, kFailuresBeforePause)};
 }
 
 std::int64_t ScatterPlanner::copy_bytes_min(const SurveyedPartition& partition) const {

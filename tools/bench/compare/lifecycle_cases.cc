@@ -16,6 +16,8 @@ constexpr Workload kTinyCompressedRecords{
                 .acks = 1}};
 
 Outcome<Traffic> traffic_on_new_topic(Trial& trial, const std::string& prefix, Settings configs) {
+  // Automatic relocation would delete the queues that are being measured.
+  if (trial.broker.column() == kCommitLogColumn) configs.emplace("commitlog.relocate", "space");
   TRY(const Topic topic, trial.new_topic(prefix, false, std::move(configs)));
   return Traffic::begin(trial.broker.admin(), topic, trial.deadline);
 }

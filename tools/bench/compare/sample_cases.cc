@@ -173,6 +173,11 @@ Outcome<Samples> measure_sample_retention(Trial& trial) {
 
 Outcome<Samples> measure_sample_disk(Trial& trial) {
   TRY_DO(begin_replay(trial, false));
+  if (trial.broker.column() == kCommitLogColumn) {  // measures the size before relocation, which only reduces it
+    for (const Traffic& traffic : trial.replayed)
+      TRY_DO(trial.broker.admin().set_configs(traffic.topic(), {{"commitlog.relocate", "space"}}, trial.deadline));
+    TRY_DO(stable_disk_usage(trial));
+  }
   TRY(const std::uint64_t log_before, stored_log_bytes(trial));
   TRY(const std::uint64_t queues_before, queue_bytes(trial));
   TRY(const Transfer written, fill_with_sample(trial, Mix::kStored, trial.options.quota.bytes));

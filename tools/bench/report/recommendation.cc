@@ -399,7 +399,7 @@ class Adviser {
     parts.reserve(marked.size() + 1);
     for (const auto& [mark, count] : marked) parts.push_back(fmt::format("{} marked \"{}\"", count, mark));
     if (missing > 0) parts.push_back(fmt::format("{} that failed or did not run", missing));
-    if (!parts.empty()) say("limits", fmt::format("Results that were left out: {}.", list_text(parts)));
+    if (!parts.empty()) say("limits", fmt::format("Runs that were left out: {}.", list_text(parts)));
   }
 
   void suggest_settings() {

@@ -95,7 +95,7 @@ TEST(Recommendation, CountsEachListedMarkAndEachSharedCountOnce) {
   results.series["durable_p99"] = results.series["durable_rate"];
   for (const std::string_view id : {"durable_rate", "durable_p99", "cold_one_rate"}) mark_busy(results, id);
   results.series["durable_rate"][48][kKafkaColumn].mark = kBusyMachine;
-  EXPECT_EQ(said(results, "limits"), "Results that were left out: 6 marked \"busy machine\".");
+  EXPECT_EQ(said(results, "limits"), "Runs that were left out: 6 marked \"busy machine\".");
   EXPECT_TRUE(said(results, "loss").ends_with("(64 against 2 reads/MiB)."));
   const std::string text = comparison_text(results);
   EXPECT_EQ(text.find("commitlog wins by 20.0×"), text.rfind("commitlog wins by 20.0×"));
@@ -133,7 +133,7 @@ TEST(Recommendation, OnABusyMachineSaysWhatToDoAndJudgesTheCounts) {
   EXPECT_TRUE(recommend(results).is_busy) << "one quiet tie does not make the layouts equal";
   results.series["durable_rate"][48] = row(300, 100);
   EXPECT_FALSE(recommend(results).is_busy);
-  EXPECT_EQ(said(results, "limits"), "Results that were left out: 3 marked \"busy machine\".");
+  EXPECT_EQ(said(results, "limits"), "Runs that were left out: 3 marked \"busy machine\".");
 }
 
 TEST(Recommendation, FollowsTheFiguresWhenSeparateLogsWin) {
@@ -159,7 +159,7 @@ TEST(Recommendation, ClaimsNothingForPartitionCountsWithoutAResult) {
   Results results = typical_results();
   results.series["durable_rate"][10'000][kPartitionColumn].error = "the --time-limit was reached";
   EXPECT_TRUE(headline(results).starts_with("On this machine, use commitlog: at 1,024 partitions it is 4.0× better"));
-  EXPECT_EQ(said(results, "limits"), "Results that were left out: 1 that failed or did not run.");
+  EXPECT_EQ(said(results, "limits"), "Runs that were left out: 1 that failed or did not run.");
 }
 
 TEST(Recommendation, SaysWhenBothLayoutsHaveRoomToSpare) {

@@ -6,7 +6,7 @@
 #include <set>
 #include <utility>
 
-#include "protocol/messages/00_produce.h"
+#include "broker/client/produce_messages.h"
 
 namespace braid::bench {
 namespace {
@@ -37,11 +37,9 @@ class SiteProducers::Sender final : public Dialogue {
   }
 
   PreparedRequest next() override {
-    using Request = protocol::ProduceRequest;
     if (ready_.empty()) fill_batches();
-    std::vector<Request::PartitionProduceData> batches;
-    batches.reserve(ready_.size());  // the topics point into it
-    std::vector<Request::TopicProduceData> topics;
+    std::vector<client::PartitionBatch> batches;
+    batches.reserve(ready_.size());
     std::set<std::size_t>& sent = in_flight_.emplace_back();
     std::size_t bytes = 0;
     for (auto each = ready_.begin(); each != ready_.end() && bytes < kProduceBytesMax;) {
@@ -50,30 +48,24 @@ class SiteProducers::Sender final : public Dialogue {
       Batch& batch = partition.in_flight.back();
       if (batch.bytes.empty()) group_.encode_batch(partition, batch);
       bytes += batch.bytes.size();
-      batches.push_back({partition.index, ByteView(batch.bytes)});
-      const std::string_view name = group_.topics_[partition.topic].name;
-      if (topics.empty() || topics.back().name != name) topics.push_back({.name = name});
-      topics.back().partition_data = std::span(batches).last(topics.back().partition_data.size() + 1);
+      batches.push_back({partition.index, ByteView(batch.bytes), group_.topics_[partition.topic].name});
       sent.insert(*each);
       each = partition.unsent.empty() ? ready_.erase(each) : std::next(each);
     }
-    return prepare(Request{std::nullopt, -1, kRequestTimeoutMs, topics}, version_);
+    return client::prepare_produce({.batches = batches}, version_, kClientId);
   }
 
   Outcome<> complete(ByteView frame) override {
     const double now = seconds_now();
-    arena_.reset();
-    TRY(const auto response, decode_response<protocol::ProduceResponse>(frame, version_, arena_));
-    for (const auto& topic : response.responses) {
-      const auto known = group_.topic_numbers_.find(topic.name);
+    TRY(const auto results, client::decode_produce(frame, version_, arena_, group_.topics_.size()));
+    for (const client::ProduceResult& result : results) {
+      const auto known = group_.topic_numbers_.find(result.topic);
       if (known == group_.topic_numbers_.end()) return Failure{"a Produce response has an unknown topic"};
-      for (const auto& result : topic.partition_responses) {
-        // The broker's message might quote a sampled record.
-        TRY_DO(require_no_error("produce", result.error_code, group_.replay_ ? std::nullopt : result.error_message));
-        const std::size_t number = group_.first_partitions_[known->second] + static_cast<std::size_t>(result.index);
-        if (in_flight_.front().erase(number) == 0) return Failure{"a Produce response has an unknown partition"};
-        TRY_DO(group_.acknowledge(group_.partitions_[number], result.base_offset, now));
-      }
+      // The broker's message might quote a sampled record.
+      TRY_DO(require_no_error("produce", result.error_code, group_.replay_ ? std::nullopt : result.error_message));
+      const std::size_t number = group_.first_partitions_[known->second] + static_cast<std::size_t>(result.index);
+      if (in_flight_.front().erase(number) == 0) return Failure{"a Produce response has an unknown partition"};
+      TRY_DO(group_.acknowledge(group_.partitions_[number], result.base_offset, now));
     }
     if (!in_flight_.front().empty()) return Failure{"a Produce response omits a partition"};
     in_flight_.pop_front();
