@@ -11,6 +11,12 @@
 #include "storage/segment/limits.h"
 
 namespace braid::storage {
+namespace {
+
+/// A writer lives for one partition. Faulting in a new buffer for each would cost more than filling it.
+thread_local Bytes spare_write_buffer;
+
+}  // namespace
 
 RelocatedWriter::RelocatedWriter(RelocatedFiles& files, const RelocationEntry& entry, std::int64_t segment_bytes_max,
                                  std::int64_t other_bytes)
@@ -19,6 +25,7 @@ RelocatedWriter::RelocatedWriter(RelocatedFiles& files, const RelocationEntry& e
       segment_bytes_max_(segment_bytes_max),
       segments_(entry.segments),
       earlier_bytes_(other_bytes) {
+  buffer_.swap(spare_write_buffer);
   for (const RelocatedSegment& segment : segments_) earlier_bytes_ += segment.info.bytes;
 }
 
@@ -33,6 +40,8 @@ Result<void> RelocatedWriter::append(ByteView batch) {
 
 Result<std::vector<RelocatedSegment>> RelocatedWriter::finish() {
   TRY_DO(close_segment());
+  protocol::check(buffer_.empty(), "every batch has been written");
+  if (buffer_.capacity() <= 2 * kRelocatedWriteBytes) buffer_.swap(spare_write_buffer);
   return std::move(segments_);
 }
 
