@@ -29,7 +29,7 @@ from client_services import ClientServices
 from compacted_table import CompactedTable
 from directory_moves import DirectoryMoves
 from harness import log_dirs
-from harness.broker import eventually, run
+from harness.broker import SANITIZED, eventually, run
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
 from harness.cluster_faults import FAULTS, repair
@@ -78,7 +78,8 @@ def directories_of(broker):
 class Soak(unittest.TestCase):
     def setUp(self):
         self.chance, self.stopped = random.Random(SEED), threading.Event()
-        self.disks = {node_id: self.enterContext(Faults()) for node_id in LAYOUTS}
+        # Full and hung disks need a preloaded library, which a sanitizer does not allow.
+        self.disks = {} if SANITIZED else {node_id: self.enterContext(Faults()) for node_id in LAYOUTS}
         directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-")))
         self.source = self.enterContext(contextlib.closing(MirroredSource(directory, SEED)))
         self.bucket = directory / "bucket"
@@ -86,7 +87,7 @@ class Soak(unittest.TestCase):
     def start_brokers(self):
         for node_id, layout in LAYOUTS.items():
             broker = self.cluster.add_broker(layout, start=False)
-            broker.environment.update(self.disks[node_id].environment)
+            broker.environment.update(self.disks[node_id].environment if self.disks else {})
             broker.settings["log.dirs"] = log_dirs.joined(directories_of(broker))
         self.services = ClientServices(self.cluster.brokers.values(), SEED, self.stopped)
         self.cluster.start_brokers()
@@ -142,7 +143,8 @@ class Soak(unittest.TestCase):
         def process_fault(fault):
             return fault.name, lambda victim: (fault.inject(self.cluster, victim), self.hold())
 
-        disks = [(each.__name__, each) for each in (self.old_directory, self.full_disk, self.hung_disk, self.moves_and_unmount, self.bucket_outage)]
+        preloaded = (self.full_disk, self.hung_disk) if self.disks else ()
+        disks = [(each.__name__, each) for each in (self.old_directory, *preloaded, self.moves_and_unmount, self.bucket_outage)]
         processes = [process_fault(fault) for fault in FAULTS if fault.name != "etcd loses its leader"]  # it has one member here
         yield from disks
         while True:
