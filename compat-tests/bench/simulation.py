@@ -23,6 +23,7 @@ SMOKE = "--seconds 0.1 --mib 2 --partitions 2"
 FACTOR_MAX = 2
 SIMULATION, VOLUME = "simulation", "volume"
 SMALL_TAIL = {"commitlog.tail.bytes": MIB}  # so that reads do not come from the broker's memory
+SAME_FILES = {"commitlog.relocate": "space"}  # automatic relocation depends on timing, so the two disks would get different requests
 WRITES = {"fsync": ("one durable write at a time, p50 ms", "--batch-bytes 1024 --batches-per-request 1 --connections 1 --in-flight 1"),
           "durable": ("durable single records, records/s", driver.SINGLE_RECORDS), "bulk": ("durable bulk writes, MiB/s", "")}
 
@@ -80,7 +81,7 @@ def measure(run: Run) -> None:
     for layout in run.options.layouts:
         for case in run.options.cases:
             for column, _ in run.rounds(f"{layout}, {case}", dict.fromkeys((SIMULATION, VOLUME))):
-                with deploy(run, column, {"storage.layout": layout, **(SMALL_TAIL if case == "cold" else {})}) as target:
+                with deploy(run, column, {"storage.layout": layout, **SAME_FILES, **(SMALL_TAIL if case == "cold" else {})}) as target:
                     for row, value in (read(run, target, column) if case == "cold" else write(run, target, case)).items():
                         table.add(f"`{layout}`: {row}", column, value)
     if not run.options.smoke and (rows := disagreements(table)):
