@@ -54,8 +54,8 @@ class HttpCaller {
   virtual void cancel() = 0;
 };
 
-/// A caller that keeps connections open for later calls. `tls` may be null if no URL uses https://. Its trust store is
-/// read again after a certificate was rejected.
+/// A caller that keeps connections open for later calls. If `tls` is null, https:// fails with protocol_not_supported.
+/// The trust store is read again after a certificate was rejected.
 std::unique_ptr<HttpCaller> make_http_pool(std::shared_ptr<TlsContext> tls);
 
 }  // namespace braid::broker

@@ -165,7 +165,7 @@ class HttpPool final : public HttpCaller {
   explicit HttpPool(std::shared_ptr<TlsContext> tls) : tls_(std::move(tls)) {}
 
   Result<HttpCallReply> call(const HttpCall& call) override {
-    protocol::check(tls_ || !call.server.secure, "a pool for https:// URLs has a TLS context");
+    if (call.server.secure && !tls_) return make_error_code(boost::system::errc::protocol_not_supported);
     try {  // Asio throws if the process has no descriptor or thread left
       Lease lease(*this, take_connection(call.server));
       if (!lease.connection->connected()) {

@@ -28,6 +28,11 @@ bool is_absent_object(const boost::system::error_code& error) {
 }
 
 ObjectError object_file_error(std::string_view verb, std::string_view key, const boost::system::error_code& error) {
+  const bool is_full = error == storage::file_error(ENOSPC) || error == storage::file_error(EDQUOT);
+  if (is_full || error == storage::file_error(EFBIG)) {
+    return object_error(ObjectErrorCause::kRejected, verb, key,
+                        fmt::format("{} ({})", is_full ? kObjectStoreIsFull : kObjectIsTooLarge, error.message()));
+  }
   const bool denied = error == storage::file_error(EACCES) || error == storage::file_error(EPERM) ||
                       error == storage::file_error(EROFS);
   return object_error(denied ? ObjectErrorCause::kCredentials : ObjectErrorCause::kUnavailable, verb, key,

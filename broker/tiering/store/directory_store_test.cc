@@ -94,4 +94,20 @@ TEST(DirectoryObjectStore, APageContinuesInsideAFolderEvenIfItsLastKeyIsGone) {
   EXPECT_EQ(second.continuation, "");
 }
 
+TEST(DirectoryObjectStore, AFullDirectoryRejectsWritesUntilObjectsAreRemoved) {
+  const Directory directory;
+  const std::string content(100'000, 'x');
+  ASSERT_EQ(directory.put("a/1", content), "ok");
+  directory.files->set_capacity(1);
+  EXPECT_TRUE(directory.put("b", content).starts_with("rejected: cannot write object 'b': the store is full"));
+  EXPECT_EQ(directory.incomplete_files(), 0U);
+  EXPECT_EQ(object_outcome(directory.store->remove(std::vector<std::string>{"a/1"})), "ok");
+  directory.files->set_capacity(150'000);
+  EXPECT_EQ(directory.put("b", content), "ok");
+  for (const int error : {EDQUOT, EFBIG}) {
+    directory.files->plan({.operation = storage::Operation::kOpen, .error = error});
+    EXPECT_TRUE(directory.put("c", "x").starts_with("rejected")) << error;
+  }
+}
+
 }  // namespace braid::broker::directory_store_test

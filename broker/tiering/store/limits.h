@@ -15,6 +15,8 @@ inline constexpr std::size_t kObjectKeyPartBytesMax = 200;
 inline constexpr std::size_t kObjectPageEntriesMax = 1000;
 /// Ends a listing whose server keeps returning empty pages.
 inline constexpr std::size_t kObjectEmptyPagesMax = 10'000;
+/// The access test lists a folder that has a few entries for each broker.
+inline constexpr std::size_t kObjectProbeEntriesMax = 100'000;
 
 /// A directory store gathers small pieces into writes of this size.
 inline constexpr std::size_t kObjectFileWriteBytes = 1024 * 1024;

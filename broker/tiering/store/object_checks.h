@@ -9,6 +9,12 @@
 /// The checks and errors that all back ends share.
 namespace braid::broker {
 
+inline constexpr std::string_view kObjectRangeIsIgnored =
+    "the server or a proxy ignores the Range header, which reads need";
+inline constexpr std::string_view kObjectIsTooLarge =
+    "the store or a proxy refuses an object of this size; lower the topic's remote.upload.bytes";
+inline constexpr std::string_view kObjectStoreIsFull =
+    "the store is full; add space, raise its quota, or lower the retention of tiered topics";
 inline constexpr std::string_view kObjectIsMissing = "it does not exist";
 
 ObjectResult<> require_object_key(std::string_view verb, std::string_view key);

@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 
 #include "broker/tiering/store/limits.h"
+#include "broker/tiering/store/object_checks.h"
 #include "protocol/base/printable.h"
 
 namespace braid::broker {
@@ -23,6 +25,45 @@ class BorrowedObjectSource final : public ObjectSource {
   const protocol::ByteView content_;
   protocol::ByteView unread_;
 };
+
+ObjectResult<> probe_object_ranges(ObjectStore& store, const std::string& key, protocol::ByteView content) {
+  const std::uint64_t size = content.size();
+  // More than the whole object, its middle, its tail, across its end, and past its end.
+  const std::array<ObjectRange, 5> ranges{{{0, 2 * size}, {7, 11}, {size - 9, 9}, {size - 5, size}, {size, 1}}};
+  for (const ObjectRange range : ranges) {
+    TRY(const ObjectPart part, store.get(key, range));
+    const protocol::ByteView expected = content.subspan(range.at, std::min(range.bytes, size - range.at));
+    if (part.range_ignored && !expected.empty())
+      return object_error(ObjectErrorCause::kRejected, "read", key, kObjectRangeIsIgnored);
+    if (part.object_bytes != size || !std::ranges::equal(part.bytes, expected)) {
+      return object_error(ObjectErrorCause::kRejected, "read", key,
+                          fmt::format("the response for bytes {} to {} differs from what was written", range.at,
+                                      range.at + range.bytes - 1));
+    }
+  }
+  const std::string absent_key = key + "-absent";
+  const ObjectResult<ObjectPart> absent = store.get(absent_key, {0, 1});
+  if (absent.has_value())
+    return object_error(ObjectErrorCause::kRejected, "read", absent_key,
+                        "the store returns an object that was never written");
+  if (!absent.error().not_found()) return absent.error();
+  return {};
+}
+
+/// A listing may lag behind, so the error is transient, and the object stays for the next test.
+ObjectResult<> probe_object_listings(ObjectStore& store, const std::string& folder, const ListedObject& written) {
+  const auto omitted = [](std::string_view prefix, std::string_view entry) {
+    return object_error(ObjectErrorCause::kUnavailable, "list", prefix,
+                        fmt::format("the listing does not show '{}' as it was written", entry));
+  };
+  TRY(const ObjectPage inside, list_objects(store, {.prefix = folder}, kObjectProbeEntriesMax));
+  if (std::ranges::count(inside.objects, written) == 0) return omitted(folder, written.key);
+  const std::size_t slash = folder.rfind('/', folder.size() - 2);
+  const std::string parent = folder.substr(0, slash == std::string::npos ? 0 : slash + 1);
+  TRY(const ObjectPage above, list_objects(store, {.prefix = parent, .recursive = false}, kObjectProbeEntriesMax));
+  if (!folder.empty() && std::ranges::count(above.folders, folder) == 0) return omitted(parent, folder);
+  return {};
+}
 
 }  // namespace
 
@@ -109,10 +150,8 @@ ObjectResult<> probe_object_store(ObjectStore& store, const std::string& folder)
   const std::string key = folder + "probe";
   const protocol::ByteView content = protocol::as_bytes("Braid writes and removes this object to test its access.\n");
   TRY_DO(put_object(store, key, content));
-  TRY(const protocol::Bytes stored, get_object(store, key, content.size()));
-  if (!std::ranges::equal(stored, content))
-    return object_error(ObjectErrorCause::kRejected, "read", key, "it differs from what was written");
-  TRY_DO(store.list({.prefix = folder}));
+  TRY_DO(probe_object_ranges(store, key, content));
+  TRY_DO(probe_object_listings(store, folder, {key, content.size()}));
   return store.remove({&key, 1});
 }
 

@@ -28,7 +28,7 @@ enum class ObjectErrorCause {
   kCredentials,  // there are no credentials, or they are wrong or lack a permission
   kRegion,       // the bucket is in another region
   kClock,        // the clocks of this host and of the store differ too much
-  kRejected,     // any other refusal, such as an untrusted certificate
+  kRejected,     // any other refusal, such as a full store, an object that is too large or an untrusted certificate
 };
 
 /// A value for a metric label, such as "not_found".
@@ -82,6 +82,7 @@ struct ObjectRange {
 struct ObjectPart {
   protocol::Bytes bytes = {};      // fewer than requested, or none, only where the object ends
   std::uint64_t object_bytes = 0;  // the size of the whole object
+  bool range_ignored = false;      // the server sent the whole object instead, which works only for small ones
 };
 
 struct ListedObject {
@@ -137,11 +138,16 @@ ObjectResult<protocol::Bytes> get_object(ObjectStore& store, const std::string& 
 ObjectResult<ObjectPage> list_objects(ObjectStore& store, ObjectQuery query, std::size_t entries_max);
 
 /// Writes, reads, lists and removes a small object in `folder`, which ends in a slash and belongs to this broker alone.
+/// It makes every kind of request that reads and restores depend on, and checks each response.
 /// The cause of the error tells a wrong bucket, credentials, region or clock apart.
 ObjectResult<> probe_object_store(ObjectStore& store, const std::string& folder);
 
 /// The store that `remote.storage.url` and `remote.storage.s3.*` describe, or null if the URL is not set. It fails only
 /// on a wrong configuration, and contacts no server.
 Outcome<std::shared_ptr<ObjectStore>> open_object_store(const Config& config);
+
+/// The same for `remote.restore.url`, where the keys `remote.restore.s3.*` override their counterparts. This store
+/// refuses put() and remove() with kRejected.
+Outcome<std::shared_ptr<ObjectStore>> open_restore_store(const Config& config);
 
 }  // namespace braid::broker

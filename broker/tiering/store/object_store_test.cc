@@ -251,4 +251,28 @@ TEST(ObjectStoreUrl, AMissingDirectoryIsNotCreatedAndIsFoundLater) {
   EXPECT_EQ(object_outcome(probe_object_store(*store, "a/")), "ok");
 }
 
+TEST(RestoreStore, ReadsAnotherStoreAndNeverChangesIt) {
+  const storage::TemporaryDirectory directory;
+  const std::string url = "file://" + directory.path();
+  ASSERT_TRUE(put_object(**open_url(url), "a", protocol::as_bytes("x")).has_value());
+  Config config;
+  config.set({"remote.storage.url", url + "/own", ConfigOrigin::kFile, {}});
+  EXPECT_EQ(*open_restore_store(config), nullptr);
+  config.set({"remote.restore.url", url, ConfigOrigin::kFile, {}});
+  const std::shared_ptr<ObjectStore> store = *open_restore_store(config);
+  EXPECT_TRUE(object_outcome(put_object(*store, "a", {})).ends_with("is read-only"));
+  EXPECT_TRUE(object_outcome(store->remove(Keys{"a"})).ends_with("is read-only"));
+  EXPECT_EQ(object_text(*store, "a"), "x");
+}
+
+TEST(RestoreStore, DoesNotMixAccessKeysAndNamesItsOwnConfiguration) {
+  Config config;
+  config.set({"remote.storage.s3.secret.access.key", "own", ConfigOrigin::kFile, {}});
+  config.set({"remote.restore.url", "s3://bucket", ConfigOrigin::kFile, {}});
+  config.set({"remote.restore.s3.endpoint", "http://127.0.0.1:1", ConfigOrigin::kFile, {}});
+  config.set({"remote.restore.s3.access.key.id", "other", ConfigOrigin::kFile, {}});
+  EXPECT_EQ(open_restore_store(config).error().message,
+            "set both remote.restore.s3.access.key.id and remote.restore.s3.secret.access.key, or neither");
+}
+
 }  // namespace braid::broker::object_store_test

@@ -37,10 +37,10 @@ Outcome<std::shared_ptr<TlsContext>> load_s3_tls(Config config) {
 
 Outcome<std::shared_ptr<ObjectStore>> open_s3_store(const Config& config) {
   TRY(S3Settings settings, load_s3_settings(config, aws_process_variable));
-  std::shared_ptr<TlsContext> tls;
-  if (settings.uses_tls()) {
-    TRY(tls, load_s3_tls(config));
-  }
+  // Without an https:// endpoint, only a redirect or a profile's role can need the trust store.
+  const Outcome<std::shared_ptr<TlsContext>> loaded = load_s3_tls(config);
+  if (loaded.has_error() && settings.uses_tls()) return loaded.error();
+  std::shared_ptr<TlsContext> tls = loaded.has_value() ? *loaded : nullptr;
   return make_s3_store(std::move(settings), make_http_pool(std::move(tls)), object_store_clock());
 }
 

@@ -5,6 +5,7 @@
 #include <fstream>
 
 #include "broker/testing/scripted_s3.h"
+#include "broker/tiering/store/s3/credential_process.h"
 #include "storage/testing/env/temporary_directory.h"
 
 namespace braid::broker::credential_chain_test {
@@ -24,7 +25,7 @@ class AwsCredentialChain : public testing::Test, public ScriptedS3 {
 
   /// The access key id that the chain finds, or its failure.
   std::string found() {
-    const Outcome<AwsCredentials> credentials = find_aws_credentials(settings()->credentials, *http, 1s);
+    const Outcome<AwsCredentials> credentials = find_aws_credentials(settings()->credentials, *http, 1s, clock);
     return credentials.has_value() ? credentials->access_key_id : credentials.error().message;
   }
 
@@ -41,6 +42,13 @@ class AwsCredentialChain : public testing::Test, public ScriptedS3 {
             "<Expiration>2026-01-01T01:00:00.123456Z</Expiration></Credentials>"
             "</AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>");
   }
+
+  void issue_role(const std::string& id) {
+    http->reply(200, "<AssumeRoleResponse><AssumeRoleResult><Credentials><AccessKeyId>" + id +
+                         "</AccessKeyId><SecretAccessKey>hush</SecretAccessKey></Credentials></AssumeRoleResult></"
+                         "AssumeRoleResponse>");
+  }
+  void configure(const std::string& text) { variables["AWS_CONFIG_FILE"] = file("config", "[default]\n" + text); }
 
   /// Makes a request, and returns the access key id that signed it.
   std::string signer() {
@@ -140,7 +148,7 @@ TEST_F(AwsCredentialChain, ProfilesAreReadAsPeopleAndToolsWriteThem) {
   file(".aws/config",
        "[default]\naws_access_key_id=loses\n[profile  two]\naws_access_key_id=two\naws_secret_access_key=s\n"
        "[profile role]\nrole_arn=r\n[unprefixed]\naws_access_key_id=x\n");
-  EXPECT_EQ(*find_aws_credentials(settings()->credentials, *http, 1s), (AwsCredentials{"one", "a#b="}));
+  EXPECT_EQ(*find_aws_credentials(settings()->credentials, *http, 1s, clock), (AwsCredentials{"one", "a#b="}));
   const S3Fields expected{{"two", "two"},
                           {"half", "the profile 'half' needs both"},
                           {"role", "the profile 'role' uses role_arn"},
@@ -188,6 +196,69 @@ TEST_F(AwsCredentialChain, AChangedProfileTakesEffectAfterARefusalOrAMinute) {
   rotate("third");
   clock.elapsed += 1min;
   EXPECT_EQ(signer(), "third");
+}
+
+TEST_F(AwsCredentialChain, AProfileGivesTheRegionAndEndpointUnlessAVariableDoes) {
+  keys.erase("s3.endpoint");
+  const auto address = [&] { return settings()->region + " " + settings()->server.authority; };
+  const std::string profile = "region=eu-west-1\nendpoint_url=http://localhost:5\nsqs =\n  region=no\n";
+  configure(profile);
+  EXPECT_EQ(address(), "eu-west-1 localhost:5");
+  configure(profile +
+            "services=own\n[services own]\ns3 =\n  endpoint_url=http://localhost:6\nsqs =\n  endpoint_url=no\n");
+  EXPECT_EQ(address(), "eu-west-1 localhost:6");
+  variables.insert({{"AWS_REGION", "other"}, {"AWS_ENDPOINT_URL", "http://localhost:7"}});
+  EXPECT_EQ(address(), "other localhost:7");
+}
+
+TEST_F(AwsCredentialChain, EachRoleIsAssumedWithTheCredentialsOfItsSource) {
+  configure(
+      "role_arn=outer\nsource_profile=b\nexternal_id=x\nduration_seconds=900\n"
+      "[profile b]\nrole_arn=inner\nsource_profile=c\n"
+      "[profile c]\nrole_arn=own\nsource_profile=c\naws_access_key_id=base\naws_secret_access_key=s\n");
+  issue_role("inner");
+  issue_role("outer");
+  EXPECT_EQ(found(), "outer");
+  EXPECT_NE(http->seen.at(0).headers.at("authorization").find("=base/20260101/us-east-1/sts/"), std::string::npos);
+  EXPECT_NE(http->seen.at(1).headers.at("authorization").find("=inner/"), std::string::npos);
+  EXPECT_EQ(
+      http->seen.at(1).body,
+      "Action=AssumeRole&DurationSeconds=900&ExternalId=x&RoleArn=outer&RoleSessionName=braid&Version=2011-06-15");
+  configure("role_arn=r\nweb_identity_token_file=" + file("token", "jwt"));
+  issue_xml("web");
+  EXPECT_EQ(found(), "web");
+  configure("role_arn=r\ncredential_source=EcsContainer");
+  variables["AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"] = "/c";
+  issue_json("container");
+  http->refuse(403, "AccessDenied", "<Message>hush</Message>");
+  EXPECT_EQ(found(), "cannot get credentials from STS: HTTP 403 AccessDenied: [hidden]");
+}
+
+TEST_F(AwsCredentialChain, ARoleThatCannotBeAssumedSaysWhy) {
+  const S3Fields reasons{{"source_profile=default", "does not end"},
+                         {"source_profile=other", "'other' in source_profile is not in"},
+                         {"mfa_serial=1", "cannot enter a code"},
+                         {"credential_source=Ec2InstanceMetadata", "not listed in remote.storage.s3.credentials"}};
+  for (const auto& [property, reason] : reasons) {
+    configure("role_arn=r\n" + property);
+    EXPECT_NE(found().find(reason), std::string::npos) << found();
+  }
+}
+
+TEST_F(AwsCredentialChain, AProcessGivesCredentialsAndItsOutputIsNeverShown) {
+  const std::string json = R"({"Version":1,"AccessKeyId":"id","SecretAccessKey":"hush","SessionToken":"t"})";
+  configure("credential_process = cat \"" + file("a b", json) + "\"");
+  EXPECT_EQ(*find_aws_credentials(settings()->credentials, *http, 60s, clock), (AwsCredentials{"id", "hush", "t"}));
+  const S3Fields reasons{{"sh -c 'echo hush; exit 3'", "it exited with status 3"},
+                         {"echo hush", "the response is not a JSON object"},
+                         {R"(echo {\"Version\":2})", "the Version of the response is not 1"},
+                         {"yes hush", "its output is too long"},
+                         {"echo 'hush", "the command is empty or has an unclosed quote"},
+                         {directory.path() + "/missing hush", "cannot start it: No such file or directory"}};
+  for (const auto& [command, reason] : reasons)
+    EXPECT_EQ(run_credential_process(command, 60s, [] { return false; }).error().message, reason);
+  EXPECT_TRUE(run_credential_process("tail -f /dev/null", 0s, [] { return false; }).error().retriable);
+  EXPECT_TRUE(run_credential_process("tail -f /dev/null", 1h, [] { return true; }).error().retriable);
 }
 
 }  // namespace braid::broker::credential_chain_test

@@ -15,6 +15,8 @@ inline constexpr std::uint64_t kS3ObjectBytesMax = std::uint64_t{1} << 46;
 inline constexpr int kS3AttemptsMax = 5;
 inline constexpr std::chrono::milliseconds kS3FirstPause{100};
 inline constexpr std::chrono::milliseconds kS3LongestPause{800};
+/// The redirects that one attempt follows.
+inline constexpr int kS3RedirectsMax = 5;
 
 /// An error or a set of credentials.
 inline constexpr std::size_t kS3ShortResponseBytesMax = 256 * 1024;
@@ -33,6 +35,10 @@ inline constexpr std::int64_t kAwsRenewalLeadMs = 5 * 60 * 1000;
 inline constexpr std::int64_t kAwsReloadIntervalMs = 60 * 1000;
 /// The least time between two look-ups, however many calls fail.
 inline constexpr std::int64_t kAwsLookupPauseMs = 1000;
+/// Ends a chain of `source_profile` that has a loop.
+inline constexpr int kAwsSourceProfilesMax = 8;
+/// How often the wait for a `credential_process` checks for its exit and for a shutdown.
+inline constexpr int kAwsProcessPollMs = 20;
 /// A session token of STS has a few kilobytes.
 inline constexpr std::size_t kAwsCredentialBytesMax = 32 * 1024;
 

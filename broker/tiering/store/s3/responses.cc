@@ -13,6 +13,7 @@
 
 #include "broker/config/time_text.h"
 #include "broker/config/value.h"
+#include "broker/tiering/store/object_checks.h"
 #include "broker/tiering/store/s3/limits.h"
 #include "protocol/base/printable.h"
 
@@ -70,6 +71,17 @@ ObjectErrorCause cause_of_http_status(unsigned status) {
   return transient ? ObjectErrorCause::kUnavailable : ObjectErrorCause::kRejected;
 }
 
+/// AWS has no quota, so each server reports one in its own way, some as AccessDenied or InternalError.
+bool reports_full_store(unsigned status, pugi::xml_node error) {
+  const std::string code = error.child_value("Code");
+  const std::string text = upper_case(code + " " + error.child_value("Message"));
+  const auto has = [&](std::string_view word) { return text.find(word) != std::string::npos; };
+  const bool limits_rate = status == 429 || code == "SlowDown" || has("THROTTL");
+  if (!limits_rate && has("QUOTA") && (has("EXCEED") || has("REACHED"))) return true;
+  return status == 507 || has("STORAGEFULL") || has("INSUFFICIENTSTORAGE") || has("NO SPACE LEFT") ||
+         has("STORAGE CAP EXCEEDED");
+}
+
 /// How far `now` is ahead of the Date header.
 std::optional<std::int64_t> clock_lead_ms(const HttpCallReply& reply, protocol::WallTime now) {
   const std::string date(reply.header("date"));
@@ -81,9 +93,7 @@ std::optional<std::int64_t> clock_lead_ms(const HttpCallReply& reply, protocol::
 std::string s3_advice(ObjectErrorCause cause, std::string_view region, std::optional<std::int64_t> lead_ms) {
   if (cause == ObjectErrorCause::kBucket) return "the bucket in remote.storage.url does not exist";
   if (cause == ObjectErrorCause::kCredentials) return "the credentials are wrong or lack a permission";
-  const bool is_region = !region.empty() && region.size() <= kS3RegionBytesMax &&
-                         region.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") == std::string_view::npos;
-  if (cause == ObjectErrorCause::kRegion && !is_region) return "remote.storage.s3.region is wrong";
+  if (cause == ObjectErrorCause::kRegion && !is_aws_region(region)) return "remote.storage.s3.region is wrong";
   if (cause == ObjectErrorCause::kRegion) return fmt::format("set remote.storage.s3.region to '{}'", region);
   if (cause != ObjectErrorCause::kClock) return "the request failed";
   if (!lead_ms) return "this host's clock differs too much from the store's";
@@ -130,6 +140,20 @@ Outcome<AwsCredentials> with_expiry(AwsCredentials credentials, std::string_view
   return credentials;
 }
 
+Outcome<AwsCredentials> aws_credentials_in_json(std::string_view body, std::string_view token_name) {
+  boost::system::error_code error;
+  const boost::json::value document = boost::json::parse(body, error);
+  if (error || !document.is_object()) return Failure{"the response is not a JSON object"};
+  const boost::json::value* const version = document.get_object().if_contains("Version");
+  if (version != nullptr && version->is_int64() && version->get_int64() != 1)
+    return Failure{"the Version of the response is not 1"};
+  const auto text = [&](std::string_view name) {
+    const boost::json::value* const member = document.get_object().if_contains(name);
+    return member != nullptr && member->is_string() ? std::string(member->get_string()) : std::string();
+  };
+  return with_expiry({text("AccessKeyId"), text("SecretAccessKey"), text(token_name)}, text("Expiration"));
+}
+
 }  // namespace
 
 bool is_s3_error_document(std::string_view body) {
@@ -137,11 +161,32 @@ bool is_s3_error_document(std::string_view body) {
   return is_xml_element(load_aws_xml(document, body), "Error");
 }
 
-S3Problem s3_problem(const HttpCallReply& reply, protocol::WallTime now) {
+std::string s3_redirect_endpoint(std::string_view body) {
+  pugi::xml_document document;
+  return load_aws_xml(document, body).child_value("Endpoint");
+}
+
+bool is_aws_region(std::string_view text) {
+  return !text.empty() && text.size() <= kS3RegionBytesMax &&
+         text.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") == std::string_view::npos;
+}
+
+S3Problem s3_problem(const HttpCallReply& reply, protocol::WallTime now, std::string_view signed_region) {
   pugi::xml_document document;
   pugi::xml_node error = load_aws_xml(document, reply.text());
   if (!is_xml_element(error, "Error")) error = {};
-  const std::string code = error.child_value("Code");
+  const std::string code = reply.status == 416 ? "InvalidRange" : error.child_value("Code");
+  const auto rejection = [&](std::string_view remedy, std::string usual_code) {
+    return S3Problem{ObjectErrorCause::kRejected,
+                     std::string(remedy),
+                     std::move(usual_code),
+                     {},
+                     describe_aws_error(reply.status, error)};
+  };
+  if (code != "NoSuchKey" && reports_full_store(reply.status, error))
+    return rejection(kObjectStoreIsFull, "QuotaExceeded");
+  if (reply.status == 413 || code == "EntityTooLarge" || code == "MaxMessageLengthExceeded")
+    return rejection(kObjectIsTooLarge, "EntityTooLarge");
   ObjectErrorCause cause = cause_of_s3_code(code).value_or(cause_of_http_status(reply.status));
 
   std::string_view region = error.child_value("Region");
@@ -151,6 +196,9 @@ S3Problem s3_problem(const HttpCallReply& reply, protocol::WallTime now) {
                                std::string_view(error.child_value("Message")).find("scope") != std::string_view::npos;
   if (code == "AuthorizationHeaderMalformed" && mentions_region) cause = ObjectErrorCause::kRegion;
   if (reply.status / 100 == 3 && !region.empty()) cause = ObjectErrorCause::kRegion;
+  if (cause == ObjectErrorCause::kRegion && !region.empty() && region == signed_region)
+    return rejection(
+        "the region is right, but this endpoint does not serve the bucket; check remote.storage.s3.endpoint", code);
 
   // Not every server has a code for a wrong clock.
   const std::optional<std::int64_t> lead_ms = clock_lead_ms(reply, now);
@@ -193,13 +241,17 @@ std::string s3_removal_document(std::string_view prefix, std::span<const std::st
 }
 
 Outcome<ObjectPart> s3_object_part(HttpCallReply reply, ObjectRange range) {
-  if (reply.status == 200) {  // the server ignored the range, as S3 may for an empty object
+  // Some servers, such as rclone, send a range with status 200.
+  const std::string_view header = reply.header("content-range");
+  const std::optional<S3ContentRange> sent = parse_content_range(header);
+  const bool is_whole = header.empty() || (sent && sent->object_bytes == reply.body.size()) ||
+                        (reply.body.empty() && header.ends_with("/0"));
+  if (reply.status == 200 && is_whole) {  // the server ignored the range, as S3 may for an empty object
     protocol::ByteView bytes = reply.body;
     bytes = bytes.subspan(std::min<std::uint64_t>(range.at, bytes.size()));
     bytes = bytes.first(std::min<std::uint64_t>(range.bytes, bytes.size()));
-    return ObjectPart{{bytes.begin(), bytes.end()}, reply.body.size()};
+    return ObjectPart{{bytes.begin(), bytes.end()}, reply.body.size(), bytes.size() < reply.body.size()};
   }
-  const std::optional<S3ContentRange> sent = parse_content_range(reply.header("content-range"));
   if (!sent || sent->first != range.at || reply.body.size() != sent->last - sent->first + 1 ||
       reply.body.size() != std::min(range.bytes, sent->object_bytes - range.at))
     return Failure{"the response does not have the requested range"};
@@ -235,22 +287,19 @@ Outcome<ObjectPage> s3_object_page(std::string_view body, std::string_view store
 
 Outcome<AwsCredentials> parse_sts_credentials(std::string_view body) {
   pugi::xml_document document;
-  const pugi::xml_node given =
-      load_aws_xml(document, body).child("AssumeRoleWithWebIdentityResult").child("Credentials");
+  const pugi::xml_node root = load_aws_xml(document, body);
+  const char* const result =
+      is_xml_element(root, "AssumeRoleResponse") ? "AssumeRoleResult" : "AssumeRoleWithWebIdentityResult";
+  const pugi::xml_node given = root.child(result).child("Credentials");
   return with_expiry(
       {given.child_value("AccessKeyId"), given.child_value("SecretAccessKey"), given.child_value("SessionToken")},
       given.child_value("Expiration"));
 }
 
-Outcome<AwsCredentials> parse_json_credentials(std::string_view body) {
-  boost::system::error_code error;
-  const boost::json::value document = boost::json::parse(body, error);
-  if (error || !document.is_object()) return Failure{"the response is not a JSON object"};
-  const auto text = [&](std::string_view name) {
-    const boost::json::value* const member = document.get_object().if_contains(name);
-    return member != nullptr && member->is_string() ? std::string(member->get_string()) : std::string();
-  };
-  return with_expiry({text("AccessKeyId"), text("SecretAccessKey"), text("Token")}, text("Expiration"));
+Outcome<AwsCredentials> parse_json_credentials(std::string_view body) { return aws_credentials_in_json(body, "Token"); }
+
+Outcome<AwsCredentials> parse_process_credentials(std::string_view output) {
+  return aws_credentials_in_json(output, "SessionToken");
 }
 
 std::string describe_aws_refusal(const HttpCallReply& reply) {

@@ -24,8 +24,12 @@ struct S3Problem {
 
 /// Whether the body is an error document, which S3 may also send with status 200.
 bool is_s3_error_document(std::string_view body);
-/// Explains a response that is not a success. `now` is this host's time.
-S3Problem s3_problem(const HttpCallReply& reply, protocol::WallTime now);
+/// Explains a response that is not a success. `now` is this host's time, and `signed_region` the request's region.
+S3Problem s3_problem(const HttpCallReply& reply, protocol::WallTime now, std::string_view signed_region = {});
+/// The host that the body of a redirect names, or nothing.
+std::string s3_redirect_endpoint(std::string_view body);
+/// Whether text from a server can be the name of a region.
+bool is_aws_region(std::string_view text);
 /// The first key that the body of a DeleteObjects response reports as not removed, or a problem with the body itself.
 std::optional<S3Problem> s3_removal_problem(std::string_view body);
 /// The body of a DeleteObjects request.
@@ -37,9 +41,10 @@ Outcome<ObjectPart> s3_object_part(HttpCallReply reply, ObjectRange range);
 /// query or not valid keys, such as the folder markers of other programs.
 Outcome<ObjectPage> s3_object_page(std::string_view body, std::string_view store_prefix, const ObjectQuery& query);
 
-/// Parse the XML of STS, and the JSON of the container endpoint and the instance metadata service.
+/// Parse the XML of STS, and the JSON of the container endpoint, the instance metadata service and a process.
 Outcome<AwsCredentials> parse_sts_credentials(std::string_view body);
 Outcome<AwsCredentials> parse_json_credentials(std::string_view body);
+Outcome<AwsCredentials> parse_process_credentials(std::string_view output);
 /// The status, and the code and message of an XML error if there is one.
 std::string describe_aws_refusal(const HttpCallReply& reply);
 

@@ -5,6 +5,7 @@
 
 #include "broker/runtime/backoff.h"
 #include "broker/runtime/random_uuid.h"
+#include "broker/tiering/store/object_checks.h"
 #include "broker/tiering/store/s3/credential_chain.h"
 #include "broker/transport/transport_errc.h"
 #include "storage/env/split_mix.h"
@@ -12,14 +13,17 @@
 namespace braid::broker {
 namespace {
 
-S3Problem s3_transport_problem(const HttpUrl& server, const boost::system::error_code& error) {
+S3Problem s3_transport_problem(const HttpUrl& server, const boost::system::error_code& error, bool has_range) {
   S3Problem problem{ObjectErrorCause::kRejected, server.authority + ": " + error.message()};
   if (is_certificate_error(error)) {
     problem.reason += "; see remote.storage.s3.ssl.truststore.location";
+  } else if (error == boost::system::errc::protocol_not_supported) {
+    problem.reason = server.authority + " needs TLS, but the trust store could not be loaded at startup";
   } else if (error == make_error_code(TransportErrc::not_tls)) {
     problem.reason = server.authority + " does not use TLS; check remote.storage.s3.endpoint";
   } else if (error == boost::beast::http::error::body_limit) {
     problem.reason = "the response is larger than requested";
+    if (has_range) problem.reason.append(": ").append(kObjectRangeIsIgnored);
   } else if (error == boost::system::errc::make_error_code(kS3UploadAbandoned)) {
     problem.cause = ObjectErrorCause::kSource;
   } else {
@@ -34,7 +38,8 @@ S3Client::S3Client(S3Settings settings, std::shared_ptr<HttpCaller> http, const 
     : settings_(std::move(settings)),
       http_(std::move(http)),
       clock_(clock),
-      credentials_([this] { return find_aws_credentials(settings_.credentials, *http_, settings_.timeout); }, clock),
+      credentials_([this] { return find_aws_credentials(settings_.credentials, *http_, settings_.timeout, clock_); },
+                   clock),
       jitter_seed_(std::hash<std::string>()(protocol::to_text(random_uuid()))) {}
 
 std::optional<S3Problem> S3Client::send(const S3Call& call) {
@@ -68,23 +73,45 @@ void S3Client::cancel() {
   http_->cancel();
 }
 
-std::optional<S3Problem> S3Client::attempt(const S3Call& call, const AwsCredentials& credentials) {
+protocol::Result<HttpCallReply> S3Client::exchange(const S3Call& call, const S3Hop& hop,
+                                                   const AwsCredentials& credentials) {
+  const S3Request& request = hop.request;
   const S3Fields headers =
-      sign_s3_request(call.request, settings_.server.authority, settings_.region, credentials, clock_.wall_now());
-  const std::string target = s3_request_target(call.request);
+      hop.is_presigned ? request.headers
+                       : sign_s3_request(request, hop.server.authority, hop.region, credentials, clock_.wall_now());
   HttpCall sent{
-      settings_.server,
-      {call.request.method, target, {headers.begin(), headers.end()}, call.request.body, call.response_bytes_max},
+      hop.server,
+      {request.method, hop.server.target, {headers.begin(), headers.end()}, request.body, call.response_bytes_max},
       settings_.timeout};
   const HttpUpload upload = call.upload ? call.upload() : HttpUpload{};
   if (call.upload) sent.upload = &upload;
-  protocol::Result<HttpCallReply> reply = http_->call(sent);
-  if (reply.has_error()) return s3_transport_problem(settings_.server, reply.error());
+  return http_->call(sent);
+}
+
+// A redirect is valid for one request only, so each attempt begins at the configured endpoint.
+std::optional<S3Problem> S3Client::attempt(const S3Call& call, const AwsCredentials& credentials) {
+  S3Hop hop{settings_.server, settings_.region, call.request};
+  hop.server.target = s3_request_target(call.request);
+  const std::string_view object_path = std::string_view(call.request.path).substr(settings_.bucket_path.size());
+  protocol::Result<HttpCallReply> reply = exchange(call, hop, credentials);
+  for (int redirects = 0; reply.has_value() && is_s3_redirect(*reply); ++redirects) {
+    Outcome<S3Hop> next = follow_s3_redirect(hop, *reply, object_path);
+    if (next.has_error() || redirects == kS3RedirectsMax) {
+      const std::string reason = next.has_error() ? next.error().message : "there are too many redirects";
+      return S3Problem{.cause = ObjectErrorCause::kRejected,
+                       .reason = reason + "; check remote.storage.s3.endpoint",
+                       .explanation = describe_aws_refusal(*reply)};
+    }
+    hop = *std::move(next);
+    reply = exchange(call, hop, credentials);
+  }
+  const bool has_range = call.request.headers.contains("range");
+  if (reply.has_error()) return s3_transport_problem(hop.server, reply.error(), has_range);
   // The body of an object may be anything, but any other body may report an error in spite of the status.
   const bool is_object =
-      call.request.headers.contains("range") && (reply->status != 200 || !reply->header("etag").empty());
+      has_range && (reply->status != 200 || !reply->header("etag").empty() || !reply->header("content-range").empty());
   if (reply->status / 100 != 2 || (!is_object && is_s3_error_document(reply->text())))
-    return s3_problem(*reply, clock_.wall_now());
+    return s3_problem(*reply, clock_.wall_now(), settings_.region);
   return call.accept(*reply);
 }
 

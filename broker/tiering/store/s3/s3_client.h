@@ -10,6 +10,7 @@
 
 #include "broker/tiering/store/s3/credential_cache.h"
 #include "broker/tiering/store/s3/limits.h"
+#include "broker/tiering/store/s3/redirect.h"
 #include "broker/tiering/store/s3/responses.h"
 #include "broker/tiering/store/s3/settings.h"
 
@@ -27,7 +28,7 @@ struct S3Call {
   std::function<std::optional<S3Problem>(HttpCallReply&)> accept = {};
 };
 
-/// Signs and sends requests, and retries them. Any thread.
+/// Signs and sends requests, follows their redirects, and retries them. Any thread.
 class S3Client {
  public:
   /// The clock must outlive this object.
@@ -42,6 +43,7 @@ class S3Client {
 
  private:
   std::optional<S3Problem> attempt(const S3Call& call, const AwsCredentials& credentials);
+  protocol::Result<HttpCallReply> exchange(const S3Call& call, const S3Hop& hop, const AwsCredentials& credentials);
   std::chrono::milliseconds with_jitter(std::chrono::milliseconds pause);
 
   const S3Settings settings_;

@@ -6,7 +6,8 @@
 #include <string_view>
 
 #include "broker/config/value.h"
-#include "broker/tiering/store/s3/credential_chain.h"
+#include "broker/tiering/store/s3/profile_file.h"
+#include "broker/tiering/store/s3/redirect.h"
 #include "broker/tiering/store/s3/responses.h"
 #include "protocol/base/check.h"
 
@@ -45,11 +46,16 @@ void parse_as_every_response(std::string_view input) {
     for (const std::string& folder : page->folders)
       protocol::check(folder.starts_with("t/") && folder != "t/", "a listed folder is below the query");
   }
-  for (const auto& credentials : {parse_sts_credentials(input), parse_json_credentials(input)})
+  for (const auto& credentials :
+       {parse_sts_credentials(input), parse_json_credentials(input), parse_process_credentials(input)})
     protocol::check(credentials.has_error() || !credentials->secret_access_key.empty(), "credentials have a secret");
   protocol::check(!describe_aws_refusal(reply).empty(), "a refusal has a text");
   static_cast<void>(is_s3_error_document(input));
   static_cast<void>(parse_aws_profile(input, "braid", true));
+  reply.headers.emplace_back("Location", std::string(reply.header("content-range")));
+  const S3Hop first{.server = {.secure = true, .authority = "store.invalid", .target = "/bucket/key"}};
+  if (const auto hop = follow_s3_redirect(first, reply, "/key"); hop.has_value())
+    protocol::check(hop->server.secure && hop->request.path.ends_with("/key"), "a redirect keeps TLS and the key");
 }
 
 }  // namespace

@@ -178,7 +178,7 @@ class S3ObjectStore final : public ObjectStore {
     return true;
   }
 
-  /// Returns false if the server has no DeleteObjects, so that the keys must be removed one by one.
+  /// Returns false if the server has no DeleteObjects or refuses its body, so that the keys must be removed one by one.
   ObjectResult<bool> remove_many(std::span<const std::string> keys) {
     S3Call call{{.method = "POST", .path = bucket_path(), .body = s3_removal_document(settings().prefix, keys)},
                 kS3LongResponseBytesMax};
@@ -190,7 +190,8 @@ class S3ObjectStore final : public ObjectStore {
     call.accept = [](const HttpCallReply& reply) { return s3_removal_problem(reply.text()); };
     const std::optional<S3Problem> problem = client_.send(call);
     if (!problem) return true;
-    if (problem->code == "NotImplemented" || problem->code == "MethodNotAllowed") return removes_many_ = false;
+    for (const std::string_view code : {"NotImplemented", "MethodNotAllowed", "EntityTooLarge", "QuotaExceeded"})
+      if (problem->code == code) return removes_many_ = false;
     const auto named =
         std::ranges::find_if(keys, [&](const std::string& key) { return settings().prefix + key == problem->key; });
     return s3_object_error(*problem, "remove", named == keys.end() ? keys.front() : *named);

@@ -138,6 +138,72 @@ TEST_F(S3Store, AnotherRangeThanTheRequestedOneIsNeverReturned) {
   EXPECT_EQ(get({2, 3}), "234 of 10");
 }
 
+TEST_F(S3Store, ARangeMayComeWithStatus200) {
+  http->reply(200, "012", {{"Content-Range", "bytes 0-2/10"}});
+  http->reply(200, "234", {{"Content-Range", "bytes 2-4/*"}});
+  http->reply(200, "234", {{"Content-Range", "bytes 2-4/10"}});
+  EXPECT_EQ(get({2, 3}), "234 of 10");
+  http->reply(200, "0123456789", {{"Content-Range", "bytes 0-9/10"}});
+  EXPECT_TRUE(store().get("k", {2, 3})->range_ignored);
+  http->reply(416, "<html>Range Not Satisfiable");
+  http->reply(200, "0", {{"Content-Range", "bytes 0-0/10"}});
+  EXPECT_EQ(get({10, 3}), " of 10");
+}
+
+TEST_F(S3Store, ALimitOfSizeOrSpaceIsRejectedWithItsRemedy) {
+  const auto expect_remedy = [&](const std::string& remedy) {
+    while (!http->replies.empty()) {
+      const std::string outcome = put();
+      EXPECT_TRUE(outcome.starts_with("rejected") && outcome.find(remedy) != std::string::npos) << outcome;
+    }
+  };
+  http->reply(413, "<html>Request Entity Too Large");
+  http->refuse(400, "EntityTooLarge");
+  expect_remedy("lower the topic's remote.upload.bytes");
+  http->reply(507);
+  http->refuse(403, "QuotaExceeded");
+  http->refuse(400, "XMinioAdminBucketQuotaExceeded");
+  http->refuse(403, "AccessDenied", "<Message>Bucket size quota is reached</Message>");
+  http->refuse(500, "InternalError", "<Message>no space left on device</Message>");
+  expect_remedy("the store is full");
+  EXPECT_TRUE(http->pauses.empty());
+  http->refuse(429, "TooManyRequests", "<Message>Request quota exceeded</Message>");
+  accept_put();
+  EXPECT_EQ(put(), "ok");
+  for (const unsigned status : {507U, 204U, 204U}) http->reply(status);
+  EXPECT_EQ(remove({"a", "b"}), "ok");
+}
+
+TEST_F(S3Store, ARedirectIsSignedAgainAndAppliesToOneRequest) {
+  http->reply(307, "", {{"Location", "http://localhost:5/pre/a%20b?rk=e%2f"}, {"x-amz-bucket-region", "eu-west-1"}});
+  http->refuse(307, "TemporaryRedirect", "<Endpoint>localhost:6</Endpoint>");
+  accept_put();
+  ASSERT_EQ(put(), "ok");
+  EXPECT_EQ(http->seen.at(2).line, "PUT localhost:6/pre/a%20b?rk=e%2F");
+  EXPECT_EQ(http->seen.at(2).body, "hello");
+  EXPECT_NE(http->seen.at(2).headers.at("authorization").find("/eu-west-1/s3/"), std::string::npos);
+  http->reply(307, "", {{"Location", "/blob?z=1&X-Amz-Signature=a"}});
+  http->reply(206, "234", {{"Content-Range", "bytes 2-4/10"}});
+  EXPECT_EQ(get({2, 3}), "234 of 10");
+  EXPECT_EQ(http->seen.at(4).line, "GET 127.0.0.1:1/blob?z=1&X-Amz-Signature=a");
+  EXPECT_EQ(http->seen.at(4).headers, (S3Fields{{"range", "bytes=2-4"}}));
+}
+
+TEST_F(S3Store, AnUnsafeOrEndlessRedirectIsRejected) {
+  keys["s3.endpoint"] = "https://127.0.0.1:1";
+  const S3Fields reasons{{"http://127.0.0.1:1/bucket/pre/k", "a redirect from HTTPS to HTTP"},
+                         {"/bucket", "the redirect names another object"},
+                         {"", "the redirect has no valid location"}};
+  for (const auto& [location, reason] : reasons) {
+    http->reply(307, "", {{"Location", location}});
+    EXPECT_TRUE(remove({"k"}).starts_with("rejected: cannot remove object 'k': " + reason)) << location;
+  }
+  for (int i = 0; i < 6; ++i) http->reply(307, "", {{"Location", "/bucket/pre/k"}});
+  EXPECT_NE(remove({"k"}).find("too many redirects"), std::string::npos);
+  http->reply(301, "", {{"x-amz-bucket-region", "us-east-1"}});
+  EXPECT_NE(remove({"k"}).find("the region is right"), std::string::npos);
+}
+
 TEST_F(S3Store, AnErrorInsideA200IsNotTakenForTheObject) {
   const std::string error = "<Error><Code>InternalError</Code></Error>";
   http->reply(200, error);

@@ -60,7 +60,10 @@ class S3SettingsReader {
   S3SettingsReader(const Config& config, const AwsVariables& variable) : config_(config), variable_(variable) {}
 
   Outcome<S3Settings> read() {
-    const AwsSetting region = setting("remote.storage.s3.region", {"AWS_REGION", "AWS_DEFAULT_REGION"}, "us-east-1");
+    if (std::ranges::count(config_.list("remote.storage.s3.credentials"), std::string_view("profile")) > 0)
+      load_profile();
+    const AwsSetting region =
+        setting("remote.storage.s3.region", {"AWS_REGION", "AWS_DEFAULT_REGION"}, "us-east-1", {"region"});
     if (!is_aws_word(region.value, "-_.")) return region.problem("must be a region, such as eu-west-1");
     settings_.region = region.value;
     settings_.timeout = std::chrono::milliseconds(config_.integer("remote.storage.s3.timeout.ms"));
@@ -72,11 +75,14 @@ class S3SettingsReader {
   }
 
  private:
-  /// The key if it is set, otherwise the first variable that is.
-  AwsSetting setting(std::string_view key, std::initializer_list<const char*> variables, std::string fallback) const {
-    if (!config_.text(key).empty()) return {std::string(config_.text(key)), std::string(key)};
+  /// The key if it is set, otherwise the first variable that is, otherwise the first property of the profile.
+  AwsSetting setting(std::string_view key, std::initializer_list<const char*> variables, std::string fallback,
+                     std::initializer_list<const char*> properties = {}) const {
+    if (!key.empty() && !config_.text(key).empty()) return {std::string(config_.text(key)), std::string(key)};
     for (const char* const name : variables)
       if (std::string value = variable(name); !value.empty()) return {std::move(value), name};
+    for (const char* const name : properties)
+      if (profile_.contains(name)) return {profile_.at(name), fmt::format("the AWS profile's {}", name)};
     return {std::move(fallback), std::string(key)};
   }
 
@@ -104,7 +110,8 @@ class S3SettingsReader {
 
   Outcome<> read_endpoint(const std::string& bucket) {
     const std::string aws = aws_service_url("s3", settings_.region);
-    const AwsSetting endpoint = setting(kS3EndpointKey, {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"}, aws);
+    const AwsSetting endpoint =
+        setting(kS3EndpointKey, {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"}, aws, {"s3.endpoint_url", "endpoint_url"});
     if (endpoint.value.find('?') != std::string::npos)  // problem() would print a key in the query
       return Failure{endpoint.origin + ": a query in the URL is not supported"};
     TRY(settings_.server, parse_aws_url(endpoint));
@@ -188,23 +195,40 @@ class S3SettingsReader {
     if (identity.token_path.empty()) return {};
     if (identity.role.empty()) return Failure{"AWS_WEB_IDENTITY_TOKEN_FILE needs AWS_ROLE_ARN"};
     if (identity.session_name.empty()) identity.session_name = "braid";
-    const AwsSetting sts = setting("remote.storage.s3.sts.endpoint", {"AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"},
-                                   aws_service_url("sts", settings_.region));
-    TRY(identity.sts, parse_aws_url(sts));
+    TRY(identity.sts, parse_aws_url(sts_endpoint()));
     settings_.credentials.web_identity = std::move(identity);
     return {};
   }
 
-  Outcome<> read_profile() {
+  void load_profile() {
     const auto path = [&](const char* name, std::string_view usual) {
       const std::string home = variable("HOME");
       const std::string given = variable(name).empty() ? std::string(usual) : variable(name);
       if (!given.starts_with("~/")) return std::string(given);
       return home.empty() ? std::string() : home + given.substr(1);
     };
-    settings_.credentials.profile = {variable("AWS_PROFILE"), path("AWS_SHARED_CREDENTIALS_FILE", "~/.aws/credentials"),
-                                     path("AWS_CONFIG_FILE", "~/.aws/config")};
+    AwsCredentialSettings::Profile& profile = settings_.credentials.profile;
+    profile.name = variable("AWS_PROFILE");
+    profile.files = {path("AWS_SHARED_CREDENTIALS_FILE", "~/.aws/credentials"),
+                     path("AWS_CONFIG_FILE", "~/.aws/config")};
+    // An unreadable file must not stop a broker that does not need it. The look-up of credentials reports it.
+    if (auto fields = load_aws_profile(profile.files, profile.name_or_default()); fields.has_value())
+      profile_ = *std::move(fields);
+    if (parse_boolean(
+            setting({}, {"AWS_IGNORE_CONFIGURED_ENDPOINT_URLS"}, "", {"ignore_configured_endpoint_urls"}).value) ==
+        true)
+      std::erase_if(profile_, [](const auto& field) { return field.first.ends_with("endpoint_url"); });
+  }
+
+  Outcome<> read_profile() {
+    settings_.credentials.profile.region = settings_.region;
+    if (auto sts = parse_aws_url(sts_endpoint()); sts.has_value()) settings_.credentials.profile.sts = *std::move(sts);
     return {};
+  }
+
+  AwsSetting sts_endpoint() const {
+    return setting("remote.storage.s3.sts.endpoint", {"AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"},
+                   aws_service_url("sts", settings_.region), {"sts.endpoint_url", "endpoint_url"});
   }
 
   Outcome<> read_container() {
@@ -240,6 +264,7 @@ class S3SettingsReader {
 
   const Config& config_;
   const AwsVariables& variable_;
+  S3Fields profile_;
   S3Settings settings_;
 };
 

@@ -9,6 +9,7 @@
 
 #include "broker/config/config.h"
 #include "broker/runtime/outcome.h"
+#include "broker/tiering/store/s3/profile_file.h"
 #include "broker/tiering/store/s3/signature.h"
 #include "broker/transport/http_client.h"
 
@@ -29,8 +30,11 @@ struct AwsCredentialSettings {
   };
   struct Profile {
     std::string name = {};  // empty: "default", which may be missing
-    std::string credentials_path = {};
-    std::string config_path = {};
+    AwsProfileFiles files = {};
+    std::optional<HttpUrl> sts = {};  // for a role; none if the URL is not valid
+    std::string region = {};          // of STS
+
+    std::string name_or_default() const { return name.empty() ? "default" : name; }
   };
   struct Container {
     HttpUrl url = {};
@@ -61,8 +65,8 @@ struct S3Settings {
   bool uses_tls() const;
 };
 
-/// Reads `remote.storage.url`, which starts with s3://, the keys `remote.storage.s3.*` and the AWS_* variables. It
-/// opens no file and contacts no server.
+/// Reads `remote.storage.url`, which starts with s3://, the keys `remote.storage.s3.*`, the AWS_* variables, and the
+/// region and endpoints of the profile. It contacts no server.
 Outcome<S3Settings> load_s3_settings(const Config& config, const AwsVariables& variable);
 
 }  // namespace braid::broker

@@ -76,9 +76,9 @@ S3Fields sign_s3_request(const S3Request& request, std::string_view host, std::s
   }
   const std::string canonical = fmt::format("{}\n{}\n{}\n{}\n{}\n{}", request.method, aws_uri_encode(request.path, "/"),
                                             aws_query_string(request.query), lines, names, payload_hash);
-  const std::string scope = fmt::format("{}/{}/s3/aws4_request", day, region);
+  const std::string scope = fmt::format("{}/{}/{}/aws4_request", day, region, request.service);
   protocol::Bytes key = aws_hmac(protocol::as_bytes("AWS4" + credentials.secret_access_key), day);
-  for (const std::string_view part : {region, std::string_view("s3"), std::string_view("aws4_request")})
+  for (const std::string_view part : {region, request.service, std::string_view("aws4_request")})
     key = aws_hmac(key, part);
   const protocol::Bytes signature =
       aws_hmac(key, fmt::format("AWS4-HMAC-SHA256\n{}\n{}\n{}", timestamp, scope, aws_sha256_hex(canonical)));

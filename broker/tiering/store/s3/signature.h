@@ -28,6 +28,7 @@ struct S3Request {
   S3Fields headers = {};  // with names in lower case, and values without leading, trailing or repeated spaces
   std::string body = {};
   bool streams_body = false;  // the signature then covers the Content-MD5 header instead of the body
+  std::string_view service = "s3";
 };
 
 /// Percent-encodes everything except letters, digits, "-._~" and the characters in `kept`.
