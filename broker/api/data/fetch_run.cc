@@ -58,6 +58,7 @@ void FetchRun::start() {
 void FetchRun::look() {
   const std::shared_ptr<FetchPrefetch> prefetch = std::exchange(session_->prefetch, nullptr);
   for (FetchedPartition& partition : session_->news()) found_.push_back(look_at(partition));
+  if (!std::exchange(has_looked_, true) && waits_for_turns()) return;
   changed_during_read_ = false;
   missing_bytes_ = limits_.bytes_min;
   short_of_memory_ = !reader_.empty() && !take_share();
@@ -72,6 +73,21 @@ void FetchRun::look() {
     self->reader_.adopt(prefetched, self->read_limit());
     self->read();
   });
+}
+
+bool FetchRun::waits_for_turns() {
+  RemoteTurns turns(node_.registry);
+  for (const Found& found : found_)
+    if (found.read) turns.consider(*found.of->partition(), request_of(found, found.of->position.from));
+  if (turns.empty() || !node_.fetch_sessions.may_wait()) return false;
+  forget_found();
+  spawn(node_.lane.loop(), look_after(shared_from_this(), std::move(turns)));
+  return true;
+}
+
+boost::asio::awaitable<void> FetchRun::look_after(std::shared_ptr<FetchRun> self, RemoteTurns turns) {
+  co_await turns.wait();
+  self->look();
 }
 
 std::size_t FetchRun::read_limit() const {

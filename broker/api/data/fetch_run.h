@@ -12,6 +12,7 @@
 #include "broker/api/request.h"
 #include "broker/api/throttling.h"
 #include "broker/partition/read/fetch_session.h"
+#include "broker/partition/read/remote_turns.h"
 #include "broker/partition/read/visible_reader.h"
 #include "broker/runtime/timer.h"
 #include "protocol/base/recycled_memory.h"
@@ -76,6 +77,9 @@ class FetchRun final : public WaitingFetch, public std::enable_shared_from_this<
   };
 
   void look();
+  /// Returns true if the next look follows later, once overdue remote records have been loaded.
+  bool waits_for_turns();
+  static boost::asio::awaitable<void> look_after(std::shared_ptr<FetchRun> self, RemoteTurns turns);
   std::size_t read_limit() const;
   storage::ReadRequest request_of(const Found& found, storage::Offset from) const;
   void read();
@@ -125,6 +129,7 @@ class FetchRun final : public WaitingFetch, public std::enable_shared_from_this<
   bool waits_for_memory_ = false;
   bool awaits_remote_ = false;      // this look found nothing but remote records that are being loaded
   std::int64_t missing_bytes_ = 0;  // before it is worth looking again
+  bool has_looked_ = false;
   bool waiting_ = false;
   bool looks_soon_ = false;
   bool must_answer_ = false;

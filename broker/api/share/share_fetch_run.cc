@@ -6,6 +6,8 @@
 #include "broker/api/data/fetch_memory.h"
 #include "broker/api/error_map.h"
 #include "broker/indexing/view_read.h"
+#include "broker/partition/read/remote_turns.h"
+#include "broker/partition/read/tier_status.h"
 #include "broker/partition/read/visible_reader.h"
 #include "broker/runtime/spawn.h"
 #include "broker/share/delivery/limits.h"
@@ -119,6 +121,15 @@ std::size_t ShareFetchRun::bytes_left() const {
 }
 
 boost::asio::awaitable<void> ShareFetchRun::acquire_from_candidates() {
+  if (!std::exchange(has_looked_, true) && limits_.records_max > 0 && node_.share_sessions.may_wait()) {
+    RemoteTurns turns(node_.registry);
+    for (const Candidate& each : candidates_) {
+      const Partition& source = *each.partition->source();
+      if (lookup_may_wait(source.settings()))
+        turns.consider(source, each.partition->plan_read(limits_.records_max, each.settings->view.has_value()).request);
+    }
+    if (!turns.empty()) co_await turns.wait();
+  }
   lacks_memory_ = false;
   std::span<const Candidate> rest = candidates_;
   while (!lacks_memory_ && !*is_cancelled_ && bytes_left() > 0) {

@@ -82,6 +82,7 @@ class ShareFetchRun {
   std::shared_ptr<ShareFetchRun*> queued_;  // exists while this fetch is in the queue for memory, which may outlive it
   bool has_attached_ = false;               // a partition is new to the session
   bool must_respond_ = false;
+  bool has_looked_ = false;
   bool lacks_memory_ = false;
 };
 

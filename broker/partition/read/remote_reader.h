@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -39,11 +40,17 @@ struct RemoteBatches {
   bool is_limited = false;                                // the next batch exceeds a byte limit
 };
 
+/// A read that was pending, and whose reader has been away for so long that the loaded records may be evicted again.
+struct OverdueRead {
+  protocol::Instant deadline;  // until which the reader should wait for them
+  protocol::Instant turn_at;   // when it last did so, or first asked
+};
+
 /// Reads the remote part of tiered partitions: docs/internals/decisions/remote_reads.md.
 ///
-/// No call waits for the object store. What is not cached is requested, and the call fails with remote_pending. The
-/// partition's followers are woken when it is worth calling again. An outage only prolongs this, whereas
-/// remote_missing and remote_damaged are logged with the object's key. Lane only.
+/// Only load_overdue() waits for the object store. What is not cached is requested, and the call fails with
+/// remote_pending. The partition's followers are woken when it is worth calling again. An outage only prolongs this,
+/// whereas remote_missing and remote_damaged are logged with the object's key. Lane only.
 ///
 /// broker/tiering/read implements it. Handlers use the other headers of this folder, which cover both tiers.
 class RemoteReader {
@@ -55,6 +62,14 @@ class RemoteReader {
                              storage::ReadBudget& budget) = 0;
   /// The end of an epoch that precedes the last epoch of the partition's remote records.
   virtual protocol::Result<EpochEnd> find_epoch_end(const Partition& partition, std::int32_t epoch) = 0;
+
+  // See remote_turns.h.
+  virtual void note_pending(const Partition& partition, storage::Offset from) = 0;
+  virtual std::optional<OverdueRead> find_overdue(const Partition& partition, storage::Offset from) const = 0;
+  /// Loads the first batches of the read before those of other readers. Returns once they are cached, the load has
+  /// failed, the partition is closed, or the deadline has passed.
+  virtual boost::asio::awaitable<void> load_overdue(Partition& partition, storage::ReadRequest request,
+                                                    protocol::Instant deadline) = 0;
 
   // See tier_status.h.
   virtual std::chrono::milliseconds fetch_wait() const = 0;

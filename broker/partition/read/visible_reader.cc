@@ -275,11 +275,13 @@ void VisibleReader::handle_error(Read& failed) {
   outcome.stale = outcome.trimmed || outcome.error == make_error_code(storage::StorageErrc::stale_read);
   outcome.pending = outcome.error == PartitionErrc::remote_pending;
   totals_.awaits_remote = totals_.awaits_remote || outcome.pending;
+  const Partition* const partition = registry_.find(failed.topic, failed.partition);
+  if (outcome.pending && partition != nullptr) registry_.remote_reader()->note_pending(*partition, failed.request.from);
   if (outcome.stale || outcome.pending) {
     outcome.error = {};
   } else if (outcome.error.category() == partition_errc_category()) {
     return;  // the RemoteReader has reported it
-  } else if (const Partition* const partition = registry_.find(failed.topic, failed.partition)) {
+  } else if (partition != nullptr) {
     partition->store().report_read_error(*partition, failed.request.from, outcome.error);
   }
 }

@@ -4,8 +4,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
+#include <tuple>
 
 #include "broker/partition/read/remote_reader.h"
 
@@ -26,6 +29,10 @@ class CachingRemoteReader final : public RemoteReader {
   RemoteBatches read(const Partition& partition, const RemoteReadRequest& request,
                      storage::ReadBudget& budget) override;
   protocol::Result<EpochEnd> find_epoch_end(const Partition& partition, std::int32_t epoch) override;
+  void note_pending(const Partition& partition, storage::Offset from) override;
+  std::optional<OverdueRead> find_overdue(const Partition& partition, storage::Offset from) const override;
+  boost::asio::awaitable<void> load_overdue(Partition& partition, storage::ReadRequest request,
+                                            protocol::Instant deadline) override;
   std::chrono::milliseconds fetch_wait() const override;
   std::chrono::milliseconds list_offsets_timeout() const override;
   std::string last_failure(const storage::TopicId& topic) const override;
@@ -35,8 +42,22 @@ class CachingRemoteReader final : public RemoteReader {
   void stop();
 
  private:
+  using Position = std::tuple<storage::TopicId, std::int32_t, std::int64_t>;
+  struct PendingRead {
+    protocol::Instant turn_at = {};
+    protocol::Instant asked_at = {};
+    std::uint64_t answered_loads = 0;  // of the loader, at `asked_at`
+  };
+  enum class Loaded : std::uint8_t { kReady, kPending, kFailed };
+
+  static Position position_of(const Partition& partition, storage::Offset offset);
+  protocol::Instant now() const;
+  /// Requests the first batches of a read urgently, and takes none of them.
+  Loaded hurry(const Partition& partition, storage::ReadRequest request);
+
   PartitionRegistry& registry_;
   const std::unique_ptr<RemoteLoader> loader_;
+  std::map<Position, PendingRead> pending_;  // until batches are read there
 };
 
 }  // namespace braid::broker

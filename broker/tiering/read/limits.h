@@ -30,6 +30,13 @@ inline constexpr std::chrono::seconds kRemoteProtectionTime{2};
 inline constexpr std::chrono::seconds kRemoteAheadProtectionTime{10};
 /// Entries that are unused for this long are freed.
 inline constexpr std::chrono::seconds kRemoteIdleTime{30};
+/// The same for an entry whose reader has not come back for it yet. It is twice the default of max.poll.interval.ms.
+inline constexpr std::chrono::seconds kRemoteAwaitedIdleTime{600};
+
+/// A request waits for overdue remote records for half the time that its reader was away, but no longer than this.
+inline constexpr std::chrono::seconds kRemoteOverdueWaitMax{3};
+/// The positions of pending reads that are remembered.
+inline constexpr std::size_t kRemotePendingReadsMax = 16'384;
 
 /// Loads that may wait for a thread or for memory. Further readers are told to ask again.
 inline constexpr std::size_t kRemoteQueuedLoadsMax = 16'384;

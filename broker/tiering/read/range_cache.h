@@ -32,6 +32,7 @@ struct CachedRange : boost::intrusive::list_base_hook<boost::intrusive::link_mod
   Load load;
   UploadId manifest;             // the partition's, when the load was requested
   bool is_awaited = false;       // a reader has asked for it before it was ready
+  bool is_urgent = false;        // a response is held back for it, so it may evict any ready entry
   std::size_t window_bytes = 0;  // how far its reader reads ahead
   ObjectErrorCause failure = ObjectErrorCause::kUnavailable;
   bool is_failure_known = false;  // to a reader

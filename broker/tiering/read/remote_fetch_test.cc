@@ -270,6 +270,32 @@ TEST(RemoteFetch, NoKindOfAwaitedLoadHasToWaitForAllOthers) {
   EXPECT_EQ(order, "1a2y3bx");
 }
 
+TEST(RemoteFetch, AnOverdueLoadPassesTheQueueAndEvictsUnreadBlocks) {
+  ManualTiering log;
+  Node& node = log.node().node();
+  RemoteLoader loader(node.registry, std::make_shared<MemoryObjectStore>(), 1 << 20,
+                      [&] { return node.metadata.image()->broker; });
+  const auto demand = [&](std::int32_t partition) {
+    RemoteLoader::Request made;
+    made.kind = RemoteLoader::Kind::kBlocks;
+    made.name = std::to_string(partition);
+    made.bytes = 1 << 20;
+    made.owner.second = partition;
+    made.load = [](ObjectStore& /*store*/) -> ObjectResult<RemoteContent> { return RemoteContent{}; };
+    return loader.demand(std::move(made));
+  };
+  demand(0);
+  loader.start_queued();
+  ASSERT_TRUE(log.eventually([&] { return loader.answered_loads() == 1; }));
+  const CachedRange* const earlier = demand(1);
+  const CachedRange* const overdue = demand(2);
+  loader.hurry(overdue->owner);
+  loader.start_queued();
+  EXPECT_EQ(earlier->state, CachedRange::State::kQueued);
+  EXPECT_EQ(overdue->state, CachedRange::State::kLoading);
+  ASSERT_TRUE(log.eventually([&] { return loader.statistics().running_loads == 0; }));
+}
+
 TEST(RemoteFetch, AMissingOrDamagedObjectIsAnErrorWithItsKeyUntilItIsBack) {
   struct Case {
     const char* name;

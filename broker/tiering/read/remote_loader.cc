@@ -101,6 +101,13 @@ void RemoteLoader::await(CachedRange& entry) {
   ahead_.erase(queued);
 }
 
+void RemoteLoader::hurry(const CachedRange::Owner& owner) {
+  for (std::deque<CachedRange*>& queue : demands_) {
+    for (CachedRange* const entry : queue) entry->is_urgent = entry->is_urgent || entry->owner == owner;
+    std::ranges::stable_partition(queue, &CachedRange::is_urgent);
+  }
+}
+
 // Loads may run one second ahead of the quota.
 bool RemoteLoader::is_within_quota() {
   const double rate = settings().bytes_per_second;
@@ -116,7 +123,7 @@ RemoteLoader::Queued RemoteLoader::take_next() {
     std::deque<CachedRange*>& queue = demands_[static_cast<std::size_t>(kind)];
     if (queue.empty() || (kind == Kind::kBlocks && !may_read_blocks)) continue;
     CachedRange* const entry = queue.front();
-    if (!cache(kind).make_room(entry->bytes, now())) continue;
+    if (!cache(kind).make_room(entry->bytes, entry->is_urgent ? now() + kRemoteProtectionTime : now())) continue;
     queue.pop_front();
     cache(kind).reserve(*entry);
     last_started_ = kind;
@@ -168,6 +175,7 @@ void RemoteLoader::finish(Queued done, Workers& thread, ObjectResult<RemoteConte
   Partition* const partition = registry_.find(owner.first, owner.second);
   if (partition != nullptr) count(partition->counters());
 
+  if (result.has_value() || !is_store_outage(result.error().cause)) ++answered_loads_;
   if (result.has_value()) {
     cache(done.kind).fill(entry, *std::move(result), now());
   } else {
@@ -221,7 +229,7 @@ bool RemoteLoader::expire(CachedRange& entry, std::set<CachedRange::Owner>& woke
     case CachedRange::State::kLoading:
       return false;
     case CachedRange::State::kReady:
-      return unused >= kRemoteIdleTime;
+      return unused >= (entry.is_awaited && !entry.is_spent ? kRemoteAwaitedIdleTime : kRemoteIdleTime);
     case CachedRange::State::kQueued:
       if (entry.is_awaited && unused >= kRemoteRenewalTime) woken.insert(entry.owner);
       schedule_tick(kRemoteTickInterval);

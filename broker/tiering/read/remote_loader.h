@@ -66,6 +66,10 @@ class RemoteLoader {
   CachedRange* load_ahead(Request request);
   /// Records that a reader waits for an entry that is not ready. A queued read-ahead becomes a demand.
   void await(CachedRange& entry);
+  /// Moves the partition's queued demands to the front, and makes them urgent.
+  void hurry(const CachedRange::Owner& owner);
+  /// How many loads the store has answered so far. It stands still during an outage.
+  std::uint64_t answered_loads() const { return answered_loads_; }
   /// Starts the queued loads that can start. It may evict entries, so a reader calls it when it is done with them.
   void start_queued();
 
@@ -119,6 +123,7 @@ class RemoteLoader {
   LogRate outage_log_rate_;
   LogRate loss_log_rate_;  // separate, so that an outage cannot hide the key of a missing or damaged object
   std::map<storage::TopicId, LastFailure> failures_;
+  std::uint64_t answered_loads_ = 0;
   std::size_t running_ = 0;
   bool is_stopped_ = false;
 

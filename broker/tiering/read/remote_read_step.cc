@@ -27,11 +27,12 @@ CachedRange* RemoteReadStep::find(Kind kind, const std::string& name, storage::O
   return nullptr;
 }
 
-protocol::Result<CachedRange*> RemoteReadStep::await(CachedRange* entry) const {
+protocol::Result<CachedRange*> RemoteReadStep::await(CachedRange* entry) {
   if (entry == nullptr) return make_error_code(PartitionErrc::remote_pending);
   if (entry->state == CachedRange::State::kReady) return entry;
   loader_.await(*entry);
   if (entry->state != CachedRange::State::kFailed) return make_error_code(PartitionErrc::remote_pending);
+  has_failed_ = true;
   entry->is_failure_known = true;
   if (entry->failure == ObjectErrorCause::kNotFound) return make_error_code(PartitionErrc::remote_missing);
   if (entry->failure == ObjectErrorCause::kDamaged) return make_error_code(PartitionErrc::remote_damaged);

@@ -21,6 +21,8 @@ class RemoteReadStep {
 
   RemoteBatches read(const RemoteReadRequest& request, storage::ReadBudget& budget);
   protocol::Result<EpochEnd> find_epoch_end(std::int32_t epoch);
+  /// Whether the call has met a failed load, which an outage reports as pending.
+  bool has_failed() const { return has_failed_; }
 
  private:
   using Kind = RemoteLoader::Kind;
@@ -29,7 +31,7 @@ class RemoteReadStep {
   /// The entry that covers the offset. A failure that a newer manifest may have mended does not count.
   CachedRange* find(Kind kind, const std::string& name, storage::Offset offset);
   /// Fails unless the entry, which is null if it was refused, is ready.
-  protocol::Result<CachedRange*> await(CachedRange* entry) const;
+  protocol::Result<CachedRange*> await(CachedRange* entry);
   RemoteLoader::Request index_request(std::string name, storage::BatchOffsets offsets, CachedRange::Load load) const;
   RemoteLoader::Request blocks_request(const Object& object, std::size_t first, std::size_t bytes_max,
                                        storage::Offset end);
@@ -48,6 +50,7 @@ class RemoteReadStep {
   const CachedRange::Owner owner_;
   const storage::Offset local_start_;
   const protocol::Instant now_;
+  bool has_failed_ = false;
 };
 
 }  // namespace braid::broker
