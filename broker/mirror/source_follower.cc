@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/logging/log.h"
+#include "broker/mirror/records/start_gaps.h"
 #include "broker/mirror/status/causes.h"
 #include "broker/runtime/spawn.h"
 
@@ -69,8 +70,10 @@ MirrorError SourceFollower::error() const {
 MirrorError SourceFollower::error_of(const TopicImage& topic, bool of_refresh) const {
   MirrorError found = topics_.error_of(topic.name, &topic);
   const auto& all = led_.all();
-  for (auto next = all.lower_bound({topic.id, 0}); next != all.end() && next->first.first == topic.id; ++next)
+  for (auto next = all.lower_bound({topic.id, 0}); next != all.end() && next->first.first == topic.id; ++next) {
     keep_worse(found, next->second->error);
+    keep_worse(found, start_gap_error(context_, *next->second, of_refresh));
+  }
   const auto pending = offsets_.refresh_errors().find(topic.name);
   if (of_refresh && pending != offsets_.refresh_errors().end()) keep_worse(found, pending->second);
   return found;
@@ -94,6 +97,7 @@ boost::asio::awaitable<void> SourceFollower::run() {
       if (!was_steady) assign();
       const bool created = co_await topics_.follow(is_refresh);
       if (created) timer_.hurry();
+      co_await check_start_gaps(context_, led_, topics_.link(), is_refresh);
       if (is_refresh && topics_.error().empty()) timer_.refreshed();
       co_await led_.save_progress();
     }

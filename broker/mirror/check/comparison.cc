@@ -38,8 +38,8 @@ void add_unmatched_patterns(const NameFilter& filter, const std::vector<std::str
 
 void add_stopped_topic(const std::string& name, const MirrorError& error, FindingList& list) {
   const std::string cause = fmt::format("{}: {}.", error.cause, error.message);
-  const bool can_start_anew =
-      is_final(error) || error.cause == MirrorCause::kSourceRecreated || error.cause == MirrorCause::kNameConflict;
+  const bool can_start_anew = is_final(error) || error.cause == MirrorCause::kSourceRecreated ||
+                              error.cause == MirrorCause::kNameConflict || error.cause == MirrorCause::kRecordsMissing;
   if (error.cause == MirrorCause::kSourceDeleted) {
     list.add(Status::kNotCopied, name, cause + " The command keeps the copy and makes it writable.",
              fix_command("braid mirror promote", {"--force", "--", name}));

@@ -44,6 +44,8 @@ struct LedPartition {
   std::int64_t complete_at_ms = 0;  // as in MirroredPartition, but current
   std::int64_t awaited_end = -1;    // once that is committed, the log is complete as of `awaited_at_ms`
   std::int64_t awaited_at_ms = 0;
+  std::int64_t checked_start = -1;  // the local log start that `start_gap` is about
+  MirrorError start_gap = {};       // records_missing
 
   bool is_paused() const { return source_broker == client::kNoLeader; }
 };

@@ -27,7 +27,8 @@ bool is_final(const MirrorError& error) {
 }
 
 bool stops_fetching(const MirrorError& error) {
-  return !error.empty() && !is_transient(error) && error.cause != MirrorCause::kConfigRefused;
+  return !error.empty() && !is_transient(error) && error.cause != MirrorCause::kConfigRefused &&
+         error.cause != MirrorCause::kRecordsMissing;
 }
 
 void keep_worse(MirrorError& kept, const MirrorError& other) {

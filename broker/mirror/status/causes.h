@@ -27,6 +27,7 @@ struct MirrorCause {
 
   // Records are still copied, but a promotion must be forced until the cause is removed.
   static constexpr std::string_view kConfigRefused = "config_refused";
+  static constexpr std::string_view kRecordsMissing = "records_missing";
 
   // Only of groups. They resume once the cause is removed, and do not hold up a promotion.
   static constexpr std::string_view kSourceRefused = "source_refused";
@@ -49,7 +50,8 @@ bool is_final(const MirrorError& error);
 /// Whether a topic with this error must not be fetched.
 bool stops_fetching(const MirrorError& error);
 
-/// Replaces `kept` if `other` comes later in this order: empty, transient, config_refused, any other.
+/// Replaces `kept` if `other` comes later in this order: empty, transient, config_refused or records_missing, any
+/// other.
 void keep_worse(MirrorError& kept, const MirrorError& other);
 
 }  // namespace braid::broker

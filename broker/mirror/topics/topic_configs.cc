@@ -53,6 +53,9 @@ std::string adopt_setting(const ConfigKey& key, const client::TopicConfig& their
   if (!follows_source(name) && !(key.own && theirs.set_on_topic)) {
     if (is_same || name.ends_with(".throttled.replicas")) return {};
     const bool is_tiering = name.starts_with("remote.") || name.starts_with("local.retention.");
+    const bool is_tiered =
+        parse_boolean(local_value_of("remote.storage.enable", own, local.defaults).value_or("")) == true;
+    if (is_tiering && is_tiered) return {};  // the operator has chosen how the copy is tiered
     return is_tiering
                ? "each cluster has its own object store; set remote.storage.enable on the mirrored topic to tier it"
                : "each cluster has its own value";

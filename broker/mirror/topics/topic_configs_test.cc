@@ -127,4 +127,15 @@ TEST(TopicConfigs, TheKeysOfOlderKafkaVersionsKeepTheirMeaning) {
   }
 }
 
+TEST(TopicConfigs, ATieredCopyHasItsOwnTieringKeys) {
+  LocalTopicConfigs local = broker_with();
+  local.own = {{"remote.storage.enable", "true"}, {"local.retention.ms", "5"}};
+  for (const client::TopicConfig& theirs : {built_in("false"), on_topic("true")}) {
+    const TopicConfigPlan plan =
+        plan_topic_configs({{"remote.storage.enable", theirs}, {"local.retention.ms", built_in("-2")}}, local);
+    EXPECT_EQ(differing_keys(plan), std::vector<std::string>());
+    EXPECT_EQ(plan.configs, local.own);
+  }
+}
+
 }  // namespace braid::broker::topic_configs_test
