@@ -15,7 +15,7 @@ import threading
 import time
 import urllib.parse
 from collections.abc import Callable
-from typing import Any
+from typing import Any, NamedTuple
 
 from botocore.auth import S3SigV4Auth  # type: ignore[import-not-found, import-untyped, unused-ignore]
 from botocore.awsrequest import AWSRequest  # type: ignore[import-not-found, import-untyped, unused-ignore]
@@ -35,14 +35,24 @@ class Fault(enum.Enum):
     HANG = enum.auto()  # until the client gives up
 
 
-def botocore_signature(method: str, target: str, headers: email.message.Message) -> str:
+class Response(NamedTuple):
+    status: int
+    headers: tuple[tuple[str, str], ...] = ()
+    content: bytes = b""
+
+
+def refusal(status: int, code: str) -> Response:
+    return Response(status, (), f"<Error><Code>{code}</Code><Message>The proxy injected this.</Message></Error>".encode())
+
+
+def botocore_signature(method: str, target: str, headers: email.message.Message, service: str = "s3") -> str:
     """Decodes the target and lets botocore encode it again, so that a wrong encoding is noticed too."""
     names = headers["Authorization"].split("SignedHeaders=")[1].split(",")[0].split(";")
     path, _, query = target.partition("?")
     request = AWSRequest(method, f"http://{headers['Host']}{urllib.parse.quote(urllib.parse.unquote(path), safe='/~')}",
                          {name: headers[name] for name in names}, params=dict(urllib.parse.parse_qsl(query, keep_blank_values=True)))
     request.context["timestamp"] = headers["X-Amz-Date"]
-    signer = S3SigV4Auth(Credentials(ACCESS_KEY, SECRET_KEY), "s3", REGION)
+    signer = S3SigV4Auth(Credentials(ACCESS_KEY, SECRET_KEY), service, REGION)
     return str(signer.signature(signer.string_to_sign(request, signer.canonical_request(request)), request))
 
 
@@ -53,6 +63,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def relay(self) -> None:
         size = int(self.headers.get("Content-Length", 0))
+        if (early := self.server.intercept(self.command, self.path, size)) is not None:
+            self.respond(early._replace(headers=(*early.headers, ("Connection", "close"))))
+            self.close_connection = True
+            return None
         body = self.rfile.read(size)
         fault = self.server.admit(self.command, self.path, self.headers)
         time.sleep(self.server.delay_seconds)
@@ -62,22 +76,23 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return self.reset()
         if fault in (Fault.SLOW_DOWN, Fault.ERROR_IN_200):
             status, code = (503, "SlowDown") if fault is Fault.SLOW_DOWN else (200, "InternalError")
-            return self.respond(status, [], f"<Error><Code>{code}</Code><Message>The proxy injected this.</Message></Error>".encode())
+            return self.respond(refusal(status, code))
         with contextlib.closing(http.client.HTTPConnection(HOST, self.server.upstream_port, TIMEOUT_SECONDS)) as upstream:
             upstream.request(self.command, self.path, body if "Content-Length" in self.headers else None, dict(self.headers.items()))
             response = upstream.getresponse()
             content = response.read()
         if fault is Fault.LOST_RESPONSE or (fault is Fault.TRUNCATED_RESPONSE and not content):
             return self.reset()
-        return self.respond(response.status, response.getheaders(), content, truncated=fault is Fault.TRUNCATED_RESPONSE)
+        headers = tuple(each for each in response.getheaders() if each[0].lower() not in ("content-length", "transfer-encoding", "connection"))
+        return self.respond(self.server.rewrite(self.path, Response(response.status, headers, content)), truncated=fault is Fault.TRUNCATED_RESPONSE)
 
     do_GET = do_PUT = do_POST = do_DELETE = relay
 
-    def respond(self, status: int, headers: list[tuple[str, str]], content: bytes, truncated: bool = False) -> None:
+    def respond(self, response: Response, truncated: bool = False) -> None:
+        status, headers, content = response
         self.send_response_only(status)
         for name, value in headers:
-            if name.lower() not in ("content-length", "transfer-encoding", "connection"):
-                self.send_header(name, value)
+            self.send_header(name, value)
         self.send_header("Content-Length", str(len(content)))
         self.end_headers()
         self.wfile.write(content[:len(content) // 2] if truncated else content)
@@ -92,6 +107,7 @@ class S3Proxy(http.server.ThreadingHTTPServer):
     """`with S3Proxy(server.port) as proxy:`. With `identity`, a PEM file with a key and its certificate, it serves TLS.
 
     `plan` chooses the fault of each request from its method and target, and `delay_seconds` is added to every request.
+    `intercept` also gets the size of the body, and may return a response, which is sent without reading the body. `rewrite` changes the server's responses.
     """
 
     request_queue_size = 128
@@ -105,6 +121,8 @@ class S3Proxy(http.server.ThreadingHTTPServer):
         self.upstream_port = upstream_port
         self.url = f"{'https' if identity else 'http'}://{HOST}:{self.server_port}"
         self.plan: Callable[[str, str], Fault] = lambda _method, _target: Fault.NONE
+        self.intercept: Callable[[str, str, int], Response | None] = lambda _method, _target, _size: None
+        self.rewrite: Callable[[str, Response], Response] = lambda _target, response: response
         self.delay_seconds = 0.0
         self.requests: collections.Counter[str] = collections.Counter()  # by method
         self.faults: collections.Counter[Fault] = collections.Counter()

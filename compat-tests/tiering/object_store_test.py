@@ -29,10 +29,11 @@ from harness.certificates import AUTHORITY, SERVER, file_with, properties_file
 from harness.cluster_admin import BROKER, ONE_RECORD, TOPIC, Admin
 from harness.faults import Faults
 from harness.http_pages import get, scrape
-from harness.s3_proxy import Fault, S3Proxy
-from harness.s3_servers import ACCESS_KEY, SECRET_KEY, broker_settings
+from harness.records_on_the_wire import record_batch
+from harness.s3_proxy import Fault, Response, S3Proxy, botocore_signature, refusal
+from harness.s3_servers import ACCESS_KEY, BUCKET, REGION, SECRET_KEY, broker_settings
 from harness.server_process import HOST, clean_environment
-from harness.tiered_topics import TIERED, await_remote_only, bucket_files, tiering_settings
+from harness.tiered_topics import TIERED, await_remote_only, bucket_files, remote, tiering_settings
 from harness.transaction_calls import Session
 
 FULL = bool(os.environ.get("BRAID_FULL"))
@@ -57,6 +58,8 @@ class CredentialHandler(http.server.BaseHTTPRequestHandler):
         granted, text = {
             "POST /": ("WebIdentityToken=web" in form,
                        f"<R><AssumeRoleWithWebIdentityResult><Credentials>{xml}</Credentials></AssumeRoleWithWebIdentityResult></R>"),
+            "POST /role": (self.path == "/role" and self.headers["Authorization"].endswith(botocore_signature("POST", self.path, self.headers, "sts")),
+                           f"<AssumeRoleResponse><AssumeRoleResult><Credentials>{xml}</Credentials></AssumeRoleResult></AssumeRoleResponse>"),
             "GET /container": (self.headers["Authorization"] == "pod", json.dumps(fields)),
             "PUT /latest/api/token": ("X-aws-ec2-metadata-token-ttl-seconds" in self.headers, "session"),
             "GET /latest/meta-data/iam/security-credentials/": (has_session, "role"),
@@ -183,17 +186,17 @@ class OnServer:
             proxy.plan = lambda _method, _target: chance.choice(faults) if chance.random() < 0.1 else Fault.NONE
             settings = {S3 + "endpoint": proxy.url, S3 + "ssl.truststore.location": AUTHORITY.certificate_file}
             with self.broker(settings | {"cluster.id": "a b+c"}) as source, self.broker(settings) as target:
-                def remote(*arguments):
+                def report(*arguments):
                     return json.loads(run("remote", *arguments, "-b", f"{HOST}:{target.port}", "-o", "json").stdout)
                 self.assertEqual(Admin(source.port).create("t", configs=TIERED), 0)
                 for _ in range(2):
                     self.assertEqual(Admin(source.port).produce("t"), {0})
                     await_remote_only(source.port, "t")
-                eventually(lambda: [each["end_offset"] for each in remote("list", "--from", "a b+c").get("partitions", ())] == [2], "the catalog")
-                self.assertEqual(remote("restore", "--from", "a b+c", "t")["problems"], [])
+                eventually(lambda: [each["end_offset"] for each in report("list", "--from", "a b+c").get("partitions", ())] == [2], "the catalog")
+                self.assertEqual(report("restore", "--from", "a b+c", "t")["problems"], [])
                 self.assertEqual(len(written := batches(source)), 2)
                 self.assertEqual(Admin(source.port).delete("t"), 0)
-                eventually(lambda: [each["this_cluster"] for each in remote("list")["clusters"]] == [True], "the source's objects to be deleted")
+                eventually(lambda: [each["this_cluster"] for each in report("list")["clusters"]] == [True], "the source's objects to be deleted")
                 self.assertEqual(batches(target), written)
         self.assertEqual(proxy.wrong_signatures, [])
 
@@ -289,6 +292,130 @@ class OnVersitygw(OnServer, unittest.TestCase):
                 await_recovery(broker)
                 eventually(lambda: partition_calls.fetch(broker.port, "t", 0).records, "the remote records")
                 self.assertEqual(len(batches(broker)), 12)
+
+    def proxied(self, identity=None):
+        proxy = self.enterContext(S3Proxy(self.server.port, identity))
+        return proxy, {S3 + "endpoint": proxy.url, S3 + "ssl.truststore.location": AUTHORITY.certificate_file}
+
+    def objects(self, suffix=".records"):
+        return sorted(path for path in bucket_files(self.server.directory / "data" / BUCKET / self._testMethodName) if path.name.endswith(suffix))
+
+    def upload(self, broker, topic, count):
+        """Creates a topic with one object for each record."""
+        self.assertEqual(Admin(broker.port).create(topic, configs=TIERED), 0)
+        for _ in range(count):
+            self.assertEqual(Admin(broker.port).produce(topic), {0})
+            await_remote_only(broker.port, topic)
+
+    def leave_cluster(self):
+        """Leaves the topics t and u of the cluster "old" in the bucket, and returns the second of t's three objects."""
+        with self.broker({"cluster.id": "old"}) as source:
+            self.upload(source, "t", 3)
+            second = self.objects()[1]
+            self.upload(source, "u", 1)
+            eventually(lambda: len(remote(source.port, "list", "--from", "old")[1].get("partitions", ())) == 2, "the catalog")
+        return second
+
+    def assert_round_trip(self, settings, environment=None, value=b"value"):
+        with self.broker(settings | {"message.max.bytes": 1 << 24}, environment) as broker:
+            admin = Admin(broker.port)
+            self.assertEqual((admin.create("t", configs=TIERED), admin.produce("t", batch=record_batch(value=value))), (0, {0}))
+            await_recovery(broker)
+            self.assertEqual([len(each.records[0][2]) for each in batches(broker)], [len(value)])
+
+    def test_a_profile_gives_the_region_and_a_role_whose_source_is_a_process(self):
+        _, settings = self.enterContext(credential_mock())
+        issued = file_with(json.dumps({"Version": 1, "AccessKeyId": ACCESS_KEY, "SecretAccessKey": SECRET_KEY}))
+        config = file_with(f"[default]\nregion = {REGION}\nrole_arn = role\nsource_profile = base\n[profile base]\ncredential_process = cat '{issued}'\n")
+        settings |= {S3 + "region": "", S3 + "sts.endpoint": settings[S3 + "sts.endpoint"] + "/role"}
+        self.assert_round_trip(settings, {"AWS_CONFIG_FILE": str(config)})
+
+    def test_ranges_with_status_200_are_read(self):
+        proxy, settings = self.proxied()
+        proxy.rewrite = lambda _target, response: response._replace(status=200) if response.status == 206 else response
+        self.assert_round_trip(settings)
+
+    def test_the_access_test_notices_each_wrong_kind_of_response(self):
+        proxy, settings = self.proxied()
+        for status, part, change, expected in (
+                (206, "/probe", lambda _: Response(200, (), self.objects("probe")[0].read_bytes()), "ignores the Range header"),
+                (206, "/probe", lambda response: Response(200, (), response.content), "ignores the Range header|differs from what was written"),
+                (416, "/probe", lambda _: refusal(400, "InvalidArgument"), "InvalidArgument"),
+                (404, "/probe", lambda _: refusal(403, "AccessDenied"), "lack a permission"),
+                (200, "?list-type", lambda _: Response(200, (), b"<ListBucketResult/>"), "the listing does not show"),
+                (200, "?delimiter", lambda _: Response(200, (), b"<ListBucketResult/>"), "the listing does not show")):
+            def rewrite(target, response, status=status, part=part, change=change):
+                return change(response) if response.status == status and part in target else response
+            proxy.rewrite = rewrite
+            with self.broker(settings) as broker:
+                self.assertRegex(broker.logged("activity=probe")[0], expected)
+
+    def test_redirects_are_followed_but_never_from_https_to_http(self):
+        (plain, settings), (secure, secure_settings) = self.proxied(), self.proxied(SERVER.store)
+        plain.intercept = lambda _method, target, _size: Response(307, (("Location", secure.url + target),))
+        self.assert_round_trip(settings, value=bytes(8 << 20))
+        self.assertEqual(secure.wrong_signatures, [])
+        secure.intercept = lambda _method, target, _size: Response(307, (("Location", self.server.url + target),))
+        self.assertIn("from HTTPS to HTTP", self.probe(secure_settings))
+
+    def test_space_returns_while_the_quota_is_full(self):
+        proxy, settings = self.proxied()
+        settings["log.dirs"] = self.enterContext(tempfile.TemporaryDirectory(prefix="braid-"))
+        with self.broker(settings) as broker:
+            self.upload(broker, "t", 3)
+            self.upload(broker, "u", 2)
+            proxy.intercept = lambda method, _target, _size: refusal(403, "QuotaExceeded") if method == "PUT" and len(self.objects()) > 1 else None
+            self.write(broker)
+            self.assertIn("the store is full", broker.logged("cause=rejected")[0])
+            self.assertEqual(partition_calls.delete_records(broker.port, "t", 2), (0, 2))
+            eventually(lambda: len(self.objects()) == 3, "DeleteRecords to free two objects")
+        with self.broker(settings) as broker:
+            before = set(self.objects())
+            self.assertEqual(Admin(broker.port).configure(TOPIC, "u", {"retention.bytes": 0}), 0)
+            eventually(lambda: len(before - set(self.objects())) == 2, "retention to free two objects after a restart")
+            proxy.intercept = lambda _method, _target, _size: None
+            await_recovery(broker)
+            self.assertEqual([each.base for each in batches(broker)], [2, 3])
+
+    def test_objects_that_are_too_large_hold_up_no_other_topic_and_a_lower_size_applies(self):
+        proxy, settings = self.proxied(SERVER.store)
+        refused = set()
+        proxy.intercept = lambda _method, target, size: refused.add(target.rpartition("/")[0]) or Response(413, (), b"<html>") if size > 1 << 20 else None
+        with self.broker(settings) as broker:
+            admin = Admin(broker.port)
+            self.assertEqual(admin.create("t", 10, configs={"retention.ms": -1}), 0)
+            for _ in range(8):
+                self.assertEqual(len(admin.produce("t", range(10), record_batch(value=bytes(200_000)))), 10)
+            self.assertEqual(admin.configure(TOPIC, "t", TIERED), 0)
+            eventually(lambda: len(refused) == 10, "a refusal for each partition")
+            self.upload(broker, "small", 1)
+            self.assertIn("remote.upload.bytes", broker.logged("cause=rejected")[0])
+            self.assertEqual(admin.configure(TOPIC, "t", {"remote.upload.bytes": 1 << 19}), 0)
+            for index in range(10):
+                await_remote_only(broker.port, "t", index)
+            self.assertEqual(len(batches(broker)), 8)
+
+    def test_a_restore_skips_an_object_that_always_fails(self):
+        proxy, settings = self.proxied()
+        failing = self.leave_cluster().name
+        proxy.intercept = lambda _method, target, _size: refusal(500, "InternalError") if "/old/" in target and target.endswith(failing) else None
+        with self.broker(settings) as broker:
+            code, report = remote(broker.port, "restore", "--from", "old", "--all", "--skip-lost", "--timeout", "4")
+            self.assertEqual((code, failing in str(report.get("warnings"))), (0, True), report)
+            self.assertEqual([each.base for each in batches(broker) if each.records], [0, 2])
+            eventually(lambda: partition_calls.fetch(broker.port, "u", 0).records, "the other topic")
+
+    def test_a_restore_reads_another_store_and_never_writes_to_it(self):
+        self.leave_cluster()
+        proxy, _ = self.proxied()
+        source = {key.replace(".storage.", ".restore."): value for key, value in broker_settings(proxy.url, self._testMethodName).items()}
+        with self.broker(tiering_settings(self.server.directory / "own") | source | {S3 + "region": "other", S3 + "session.token": "other"}) as broker:
+            for arguments in (("list",), ("verify", "--from", "old"), ("restore", "--from", "old", "--all")):
+                code, report = remote(broker.port, *arguments)
+                self.assertEqual(code, 0, report)
+            self.assert_hidden(broker)
+            proxy.plan = lambda _method, _target: Fault.RESET
+            self.assertEqual((len(batches(broker)), set(proxy.requests)), (3, {"GET"}))
 
 
 class OnDirectory(unittest.TestCase):

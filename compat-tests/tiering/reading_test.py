@@ -6,6 +6,7 @@ import os
 import pathlib
 import shutil
 import tempfile
+import time
 import unittest
 
 import confluent_kafka
@@ -15,6 +16,8 @@ from harness.broker import Broker, eventually, run
 from harness.cluster_admin import Admin
 from harness.config_calls import TOPIC
 from harness.http_pages import get, scrape
+from harness.records_on_the_wire import record_batch
+from harness.schema_client import call
 from harness.share_calls import ShareSession, configure_group, dead_letters, heartbeat, progress, topic_id, values_of
 from harness.tagged_batches import START_MS, Row, encode
 from harness.tiered_topics import TIERED, await_remote_only, bucket_files, special_offsets, tiering_settings
@@ -128,6 +131,47 @@ class RemoteReads(unittest.TestCase):
         page = scrape(self.broker)
         self.assertGreater(page.value("kafka_server_brokertopicmetrics_remotefetchbytes_total", topic="t"), 0)
         self.assertEqual(page.value("kafka_server_brokertopicmetrics_remotefetcherrors_total", topic="t"), 0)
+
+    def slow_consumer(self, remote, bytes_max=1 << 20, epoch=-1):
+        """Yields the topics with records in each response. It never advances, so the topic "local" always has a backlog."""
+        session_id, topics = 0, [{"topic": name, "partitions": [{"partition_max_bytes": 1 << 20}]} for name in ("local", *remote)]
+        while True:
+            response = self.session.call(None, "fetch", 10, min_bytes=1, max_bytes=bytes_max, session_id=session_id, session_epoch=epoch, topics=topics)
+            yield {each["topic"] for each in response["responses"] if each["partitions"][0]["records"]}
+            if epoch >= 0:
+                session_id, epoch, topics = response["session_id"], epoch + 1, []
+
+    def slow_share_consumer(self, remote):
+        names = {topic_id(self.session, name): name for name in ("local", remote)}
+        configure_group(self.session, "s", {"share.auto.offset.reset": "earliest"})
+        member = ShareSession(self.broker.port, "s", b"")
+        self.addCleanup(member.client.close)
+        heartbeat(self.session, "s", member.member_id, 0, list(names.values()))
+        for epoch in range(100):
+            response = call(member.client, "share_fetch", 2, {
+                "group_id": "s", "member_id": member.member_id, "share_session_epoch": epoch, "max_wait_ms": 30_000, "min_bytes": 1, "max_records": 1,
+                "batch_size": 1, "topics": [{"topic_id": each, "partitions": [{"partition_index": 0}]} for each in names]})
+            yield {names[each["topic_id"]] for each in response["responses"] if each["partitions"][0]["acquired_records"]}
+
+    def test_slow_consumers_with_a_local_backlog_get_remote_records_although_the_cache_loses_them(self):
+        self.restart({"remote.fetch.cache.bytes": 1 << 20, "message.max.bytes": 1 << 22})
+        self.session.create("local", configs={"retention.ms": -1})
+        for number in range(30):
+            self.write(number, number + 1, "local")
+        for topic in ("a", "b", "c", "small", "shared", "viewed", "large"):
+            self.session.create(topic, configs=TIERED | {"tag.header": "tag"})
+            self.assertEqual(Admin(self.broker.port).produce(topic, batch=record_batch(value=bytes(2 << 20 if topic == "large" else 1))), {0})
+            await_remote_only(self.broker.port, topic)
+        self.session.create("view", configs={"view.source": "viewed", "view.tags": "odd"})
+        consumers = [self.slow_consumer("abc"), self.slow_consumer(["small"], 1, 0), self.slow_consumer(["view"]), self.slow_share_consumer("shared")]
+        starved = {"a", "b", "c", "small", "view", "shared"}
+        for _ in range(8):
+            starved = starved.difference(*map(next, consumers))
+            if not starved:
+                break
+            time.sleep(2.1)  # unread blocks are protected for two seconds
+            eventually(lambda: self.session.fetch("large").batches, "a batch that evicts all others")
+        self.assertEqual(starved, set())
 
     def test_a_share_group_and_its_dead_letters_read_remote_records(self):
         self.session.create("t", configs=TIERED)
