@@ -67,7 +67,8 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
       remote_reader(std::make_shared<CachingRemoteReader>(
           registry, object_store, static_cast<std::size_t>(of.config.integer("remote.fetch.cache.bytes")),
           [this] { return metadata.image()->broker; })),
-      tiering(std::make_shared<Tiering>(registry, metadata, directories, groups, share_coordinator, object_store)),
+      tiering(
+          std::make_shared<Tiering>(registry, metadata, directories, groups, share_coordinator, peers, object_store)),
       remote_admin(object_store ? std::make_shared<RemoteAdmin>(registry, metadata, topics, object_store) : nullptr),
       node{.facts = of.facts,
            .config = of.config,

@@ -1,25 +1,14 @@
 #include "broker/api/high_watermarks.h"
 
-#include <iterator>
-#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "broker/coordinator/groups/group_coordinator.h"
-#include "broker/logging/log.h"
-#include "broker/peer/leader_route.h"
-#include "broker/peer/peers.h"
+#include "broker/peer/leader_offsets.h"
 #include "broker/runtime/spawn.h"
-#include "broker/runtime/together.h"
 #include "broker/share/state/share_coordinator.h"
-#include "protocol/messages/02_list_offsets.h"
 
 namespace braid::broker {
-
-struct HighWatermarks::LeaderRequest {
-  HostPort address;
-  std::map<std::string_view, std::vector<protocol::ListOffsetsRequest::ListOffsetsPartition>> topics;
-};
 
 boost::asio::awaitable<void> HighWatermarks::load() {
   if (!node_.metadata.clustered()) co_return;
@@ -29,28 +18,20 @@ boost::asio::awaitable<void> HighWatermarks::load() {
 
 boost::asio::awaitable<void> HighWatermarks::load(const std::set<std::string>& names) {
   if (!node_.metadata.clustered()) co_return;
-  constexpr std::int64_t kLatestTimestamp = -1;
   const auto image = node_.metadata.image();
   std::set<const TopicImage*> seen;  // a view and its source have the same partitions
-  std::map<BrokerId, LeaderRequest> requests;
+  LeaderOffsetsQuery query{.timeout = kRemoteWatermarkTimeout};
   for (const std::string& name : names) {
     const TopicImage* const topic = image->find_stored(name);
     if (topic == nullptr || !seen.insert(topic).second) continue;
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {
       const PartitionState* const state = topic->partitions.find(index);
       if (state == nullptr || has_broker(state->isr, image->node_id)) continue;
-      const LeaderRoute route = route_to_leader(*image, *topic, index, node_.peers.listener_name());
-      if (!route.remote) continue;
-      LeaderRequest& request = requests[route.leader];
-      request.address = *route.remote;
-      request.topics[topic->name].push_back({index, -1, kLatestTimestamp});
+      query.partitions.emplace_back(topic, index);
     }
   }
-  const auto ask = [&](std::size_t i) {
-    const auto& [leader, wanted] = *std::next(requests.begin(), static_cast<std::ptrdiff_t>(i));
-    return ask_leader(*image, leader, wanted);
-  };
-  co_await together(node_.lane.loop(), requests.size(), ask);
+  const auto offsets = co_await load_leader_offsets(node_.peers, node_.lane.loop(), *image, query);
+  for (const auto& [key, offset] : offsets) remote_[key] = offset;
 }
 
 std::optional<std::int64_t> HighWatermarks::find(const TopicImage& topic, std::int32_t index) const {
@@ -75,32 +56,6 @@ boost::asio::awaitable<std::set<std::string>> HighWatermarks::consumed_topics() 
       if (const TopicImage* const topic = image->find(entry.first.topic)) names.insert(topic->name);
   }
   co_return names;
-}
-
-boost::asio::awaitable<void> HighWatermarks::ask_leader(const MetadataImage& image, BrokerId leader,
-                                                        const LeaderRequest& wanted) {
-  constexpr std::int16_t kListOffsetsVersion = 6;
-  std::vector<protocol::ListOffsetsRequest::ListOffsetsTopic> topics;
-  topics.reserve(wanted.topics.size());
-  for (const auto& topic : wanted.topics) topics.push_back({topic.first, topic.second});
-  protocol::ListOffsetsRequest request;
-  request.replica_id = protocol::BrokerId{kNoBroker};
-  request.topics = topics;
-  auto pending = node_.peers.call<protocol::ListOffsetsResponse>(wanted.address, protocol::ApiKey::kListOffsets,
-                                                                 kListOffsetsVersion, request, kRemoteWatermarkTimeout);
-  const auto response = co_await std::move(pending);
-  if (response.has_error()) {
-    log(LogLevel::kDebug, "groups", "cannot get high watermarks for consumer lag",
-        {{"broker", std::to_string(leader)}, {"error", response.error().message()}});
-    co_return;
-  }
-  for (const auto& result : (*response)->message.topics) {
-    const TopicImage* const topic = image.find(result.name);
-    for (const auto& partition : result.partitions) {
-      if (topic != nullptr && partition.error_code == protocol::ErrorCode::kNone && partition.offset >= 0)
-        remote_[{topic->id, partition.partition_index}] = partition.offset;
-    }
-  }
 }
 
 }  // namespace braid::broker

@@ -31,10 +31,7 @@ class HighWatermarks {
   std::optional<std::int64_t> find(const TopicImage& topic, std::int32_t index) const;
 
  private:
-  struct LeaderRequest;
-
   boost::asio::awaitable<std::set<std::string>> consumed_topics() const;
-  boost::asio::awaitable<void> ask_leader(const MetadataImage& image, BrokerId leader, const LeaderRequest& wanted);
 
   const Node& node_;
   std::map<ReplicaKey, std::int64_t> remote_;

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "broker/config/value.h"
+#include "broker/directories/expiry_approvals.h"
 #include "broker/logging/log.h"
 #include "broker/metadata/metadata_topic.h"
 #include "broker/partition/hosted_replica.h"
@@ -45,6 +46,7 @@ LogCleaner::LogCleaner(PartitionRegistry& registry, MetadataLog& metadata, const
       store_(store),
       path_(registry.stores().directory_of(store)->path),
       rewrite_internal_(std::move(rewrite_internal)),
+      approvals_(std::make_shared<ExpiryApprovals>()),
       cleaner_(*store.parts().relocation, *this, registry.lane().clock()),
       thread_([this] {
         static_cast<void>(::pthread_setname_np(::pthread_self(), "braid-cleaner"));  // only for `top -H`
@@ -109,11 +111,13 @@ storage::CleanerSettings LogCleaner::settings() {
   const auto image = metadata_.image();
   const Config& config = *image->broker;
   has_tiered_topics_ = image->tiered.size() > 0;
-  // Uploaded records should leave a nearly full disk soon after their commit.
-  constexpr std::int64_t kNearlyFullIntervalMs = 5000;
+  // Uploaded records should leave a nearly full disk soon after their commit, and any disk soon after an approval.
   const std::int64_t interval_ms = config.integer("log.retention.check.interval.ms");
+  const std::int64_t short_interval_ms = std::min<std::int64_t>(interval_ms, 5000);
+  retention_interval_ = std::chrono::milliseconds(is_nearly_full_ ? short_interval_ms : interval_ms);
+  approvals_->expire(lane_.clock().now(), retention_interval_);
   return {.initial_delay_ms = config.integer("log.initial.task.delay.ms"),
-          .retention_interval_ms = is_nearly_full_ ? std::min(interval_ms, kNearlyFullIntervalMs) : interval_ms,
+          .retention_interval_ms = approvals_->has_approvals() ? short_interval_ms : retention_interval_.count(),
           .backoff_ms = config.integer("log.cleaner.backoff.ms"),
           .grace_ms = config.integer("log.cleaner.grace.ms"),
           .compaction_enabled = parse_boolean(config.text("log.cleaner.enable")).value_or(true),
@@ -155,7 +159,23 @@ storage::CleanerHost::Cleanable LogCleaner::tiered_cleanable(const Partition& pa
     local.applies_retention = true;
     local.retained_from = std::min(local.retained_from, remote->end);
   }
+  const std::optional<storage::Offset> approved =
+      approvals_->approved_end({partition.topic().id, partition.place().index});
+  if (approved && *approved > partition.view().start) local.retained_from = std::min(local.retained_from, *approved);
   return local;
+}
+
+bool LogCleaner::may_expire(const storage::PartitionKey& key, storage::Offset end) {
+  const Partition* const partition = find(key);
+  const RemotePartition* const remote = partition != nullptr ? partition->remote() : nullptr;
+  if (remote == nullptr || !remote->has_records() || end <= remote->start) return true;
+  if (partition->is_writable())
+    return approvals_->admit({key.topic, key.queue.value}, end, lane_.clock().now(), retention_interval_);
+  // A leader keeps the records until it has read their objects.
+  const auto image = metadata_.image();
+  const TopicImage* const topic = image->find(key.topic);
+  const PartitionState* const state = topic != nullptr ? topic->partitions.find(key.queue.value) : nullptr;
+  return state != nullptr && state->leader != kNoBroker && state->leader != image->node_id;
 }
 
 storage::CompactionConstraints LogCleaner::constraints(const storage::PartitionKey& key, storage::Offset begin,

@@ -10,6 +10,7 @@
 #include <string>
 #include <thread>
 
+#include <chrono>
 #include "broker/directories/placement/replica_mover.h"
 #include "broker/logging/log_rate.h"
 #include "broker/metadata/metadata_log.h"
@@ -17,6 +18,8 @@
 #include "storage/cleaner/cleaner.h"
 
 namespace braid::broker {
+
+class ExpiryApprovals;
 
 /// Runs the cleaner of one store on a thread of its own and connects it to the broker's topics and configuration.
 /// Created, used and destroyed on the lane's thread; the destructor interrupts the current round.
@@ -30,6 +33,7 @@ class LogCleaner final : private storage::CleanerHost {
   std::shared_ptr<const storage::CleanerStatus> status() const { return cleaner_.status(); }
   /// Whether more than kEagerDiskPercent of the disk is used. It is measured only while some topic is tiered.
   bool disk_is_nearly_full() const { return is_nearly_full_; }
+  const std::shared_ptr<ExpiryApprovals>& approvals() const { return approvals_; }
 
  private:
   /// Shared with the posted job, which may still be queued when this object is gone.
@@ -51,6 +55,7 @@ class LogCleaner final : private storage::CleanerHost {
   std::optional<Cleanable> cleanable(const storage::PartitionKey& key) override;
   storage::CompactionConstraints constraints(const storage::PartitionKey& key, storage::Offset begin,
                                              storage::Offset end) override;
+  bool may_expire(const storage::PartitionKey& key, storage::Offset end) override;
   void keep_producers(const storage::PartitionKey& key, storage::Offset end) override;
   void compacted(const storage::PartitionKey& key, storage::Offset end) override;
   void start_moved(const storage::PartitionKey& key) override;
@@ -64,6 +69,8 @@ class LogCleaner final : private storage::CleanerHost {
   const std::string path_;
   const std::function<void()> rewrite_internal_;
   const std::shared_ptr<Signals> signals_ = std::make_shared<Signals>();
+  const std::shared_ptr<ExpiryApprovals> approvals_;
+  std::chrono::milliseconds retention_interval_{0};
   LogRate error_rate_;
   std::atomic<bool> has_tiered_topics_{false};
   std::atomic<bool> is_nearly_full_{false};

@@ -77,6 +77,10 @@ void TieringDecision::confirm_suspects(const EndedGeneration& where, std::int32_
   } else {
     return;
   }
+  confirm_suspects(suspects, committed);
+}
+
+void TieringDecision::confirm_suspects(std::span<const UploadId> suspects, const UploadId& committed) {
   for (const UploadId& each : find_suspects(suspects, committed, image_.tiering->writers)) {
     const auto& known = image_.tiering->writers.find(each.writer);
     RemoteWriter writer = known != nullptr ? *known : RemoteWriter{.id = each.writer, .started_ms = now_ms_};

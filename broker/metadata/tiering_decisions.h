@@ -33,6 +33,8 @@ class TieringDecision {
   void release_store();
   /// Records the writers of those manifests that are still suspect. They were found in this generation and partition.
   void confirm_suspects(const EndedGeneration& where, std::int32_t index, std::span<const UploadId> suspects);
+  /// The same for files that belong to no partition, and for the results of accuse_writer().
+  void confirm_suspects(std::span<const UploadId> suspects, const UploadId& committed = {});
   /// Objects may have been written to this generation after it was deleted.
   void purge_again(const EndedGeneration& generation);
   void purged(const EndedGeneration& generation);

@@ -10,6 +10,7 @@ import contextlib
 import pathlib
 import re
 import shlex
+import signal
 import struct
 import subprocess
 import sys
@@ -22,7 +23,7 @@ from harness.cluster_admin import Admin
 from harness.records_on_the_wire import record_batch
 from harness.server_process import HOST
 from harness.tiered_topics import TIERED, await_remote_only, bucket_files, remote, tiering_settings
-from harness.transaction_calls import Session
+from harness.transaction_calls import Producer, Session
 
 FIXTURES = pathlib.Path(__file__).with_name("fixtures")
 CLUSTER = "the cluster's id"
@@ -95,6 +96,31 @@ class Backups(unittest.TestCase):
         self.assertEqual((code, [(each["topic"], each["action"]) for each in report["uploads"]]), (0, [("late", "discard"), ("t", "continue")]))
         upload(broker.port, "t", "e")
         self.assertEqual((read(broker.port, "t"), read(broker.port, "late"), remote(broker.port, "verify")[0]), ("abcde", "x", 0))
+
+    def test_adoption_replaces_the_marker_with_which_the_backup_aborted_a_committed_transaction(self):
+        """The bucket ends with the commit marker, after it, or before it because another transaction is open."""
+        topics = {"equal": "aT", "longer": "aTb", "spanning": "aT"}
+        with Broker(settings_in(self.root)) as broker, contextlib.closing(Session(broker.port)) as session:
+            producer = Producer(session, "open")
+            for topic in topics:
+                upload(broker.port, topic, "a")
+                producer.send(topic, "T")
+            broker.process.send_signal(signal.SIGSTOP)
+            subprocess.run(["cp", "-a", "--sparse=always", self.root / "data", self.root / "backup"], check=True)
+            broker.process.send_signal(signal.SIGCONT)
+            Producer(session, "other").send("spanning", "U")
+            producer.end(True)
+            eventually(lambda: session.offset_at("longer") == 3, "the marker")
+            write(broker.port, "longer", "b")
+            eventually(lambda: [each["end_offset"] for each in remote(broker.port, "list", "--from", CLUSTER)[1]["partitions"]] == [3, 4, 2], "the uploads")
+        with Broker(settings_in(self.root, copy="backup")) as broker, contextlib.closing(Session(broker.port)) as session:
+            Producer(session, "open")  # aborts it, as its timeout would
+            eventually(lambda: all(session.offset_at(topic) == 3 for topic in topics), "the abort markers")
+            code, report = remote(broker.port, "adopt")
+            self.assertEqual((code, [each["action"] for each in report["uploads"]]), (0, ["continue"] * 3), report)
+            for topic, values in topics.items():
+                upload(broker.port, topic, "z")
+                self.assertEqual(read(broker.port, topic), values + "z")
 
     def test_conflicting_uploads_can_be_saved_and_are_deleted_only_on_request(self):
         broker = self.start_on_backup(["a"])

@@ -57,6 +57,12 @@ def fill(port, bucket, replicas=1, separate_uploads=False):
         rows = remote(port, "list", "--from", SOURCE)[1].get("partitions")
         return rows and (rows[0]["start_offset"], rows[0]["end_offset"])
 
+    def is_saved():
+        with contextlib.suppress(FileNotFoundError):
+            files = [(path.parent.name.startswith("checkpoint"), path.read_bytes()) for path in bucket_files(bucket) if path.suffix == ".catalog"]
+            parts = (b"refunds", *(struct.pack(">iq", 0, offset) for offset in (BILLED, WORKED, END + 3)))
+            return all({kind for kind, content in files if part in content} == {False, True} for part in parts)
+
     with contextlib.closing(Session(port)) as session:
         eventually(lambda: Admin(port).create("payments", 2, replicas, configs=TIERED | {"tag.header": "tag"}) == 0, "feature level 4")
         session.create("refunds", -1, {"view.source": "payments", "view.tags": "refund"}, -1)
@@ -68,21 +74,17 @@ def fill(port, bucket, replicas=1, separate_uploads=False):
             committed.sequences["payments", 0] += 1
             if separate_uploads:
                 eventually(lambda end=number + 1: uploaded() == (0, end), "the upload")
-        for producer in (committed, aborted, unfinished):
-            producer.send("payments", producer.name)
-        committed.end(True)
-        aborted.end(False)
         assert partition_calls.delete_records(session.port_of(("payments", 0)), "payments", START) == (0, START)
         assert consume(port, BILLED - START) == VALUES[:BILLED - START]
         session.call((GROUP, "ahead"), "offset_commit", 8, group_id="ahead", generation_id_or_member_epoch=-1,
                      topics=[{"name": "payments", "partitions": [{"committed_offset": END + 3, "committed_metadata": "note"}]}])
         set_start_offsets(session, "workers", "payments", [WORKED])
-
-    def is_saved():
-        with contextlib.suppress(FileNotFoundError):
-            catalog = b"".join(path.read_bytes() for path in bucket_files(bucket) if path.suffix == ".catalog")
-            return all(part in catalog for part in (b"refunds", *(struct.pack(">iq", 0, offset) for offset in (BILLED, WORKED, END + 3))))
-    eventually(lambda: uploaded() == (START, END) and is_saved(), "the records and offsets in the bucket")
+        eventually(is_saved, "the offsets in the bucket")
+        for producer in (committed, aborted, unfinished):
+            producer.send("payments", producer.name)
+        committed.end(True)
+        aborted.end(False)
+    eventually(lambda: uploaded() == (START, END), "the records in the bucket")
 
 
 def write_fixture(name):
@@ -193,6 +195,7 @@ class Restore(unittest.TestCase):
                 restoring.send_signal(signal.SIGINT)
                 self.assertIn("Repeat the command to continue", restoring.stderr.read())
                 self.assertEqual(restoring.wait(), 130)
+            self.assertEqual(remote(broker.port, "verify")[0], 1)
             unfinished, = remote(broker.port, "list")[1]["unfinished_restores"]
             eventually(lambda: len(list((self.bucket / unfinished["folder"]).glob("0/*.records"))) >= RECORDS - START - 1, "the other objects")
             self.assertEqual(broker.stop(), 0)

@@ -41,6 +41,8 @@ class CleanerHost {
   virtual std::optional<Cleanable> cleanable(const PartitionKey& key) = 0;
   /// For a compaction whose dirty range is [begin, end).
   virtual CompactionConstraints constraints(const PartitionKey& key, Offset begin, Offset end) = 0;
+  /// Retention wants to delete the batches below `end`. After a refusal, it asks again in its next round.
+  virtual bool may_expire(const PartitionKey& /*key*/, Offset /*end*/) { return true; }
   /// The batches below `end` are about to be deleted or compacted: LogStore::keep_state must cover them.
   virtual void keep_producers(const PartitionKey& key, Offset end) = 0;
   /// The aborted records below `end` have been removed, durably.

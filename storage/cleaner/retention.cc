@@ -178,7 +178,8 @@ Result<void> Retention::expire(Survey& survey, std::int64_t now_ms) {
 
   const auto trim = [&](std::size_t index) -> Result<LogPosition> {
     SurveyedPartition& partition = *cuts[index].first;
-    if (!access_.is_current(partition)) return LogPosition{0};
+    if (!access_.is_current(partition) || !access_.host().may_expire(partition.entry.key, cuts[index].second.offset))
+      return LogPosition{0};
     access_.refresh(partition);
     const std::int64_t before_bytes = partition.live_bytes();
     access_.host().keep_producers(partition.entry.key, cuts[index].second.offset);

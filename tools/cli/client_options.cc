@@ -305,7 +305,9 @@ void describe_remote_verify(CLI::App& command, RemoteRequest& request) {
   request.action = RemoteRequest::Action::kVerify;
   add_source_cluster(command, "check what a restore of this cluster would read; default: the own topics", request);
   add_topic_names(command, request.topics);
-  command.footer("It reads every object, and changes nothing. It exits with 1 if one is missing or damaged.");
+  command.footer(
+      "It reads every object, and changes nothing. It exits with 1 if one is missing or damaged,\n"
+      "if the catalog lacks a topic, or if a restore is unfinished.");
 }
 
 void describe_remote_adopt(CLI::App& command, RemoteRequest& request) {
@@ -335,7 +337,13 @@ void describe_remote_restore(CLI::App& command, RemoteRequest& request) {
   add_pairs(command, "--config", "override a key of the topics",
             [&request](const std::string& key, std::string value) { request.configs[key] = std::move(value); });
   command.add_flag("--skip-lost", request.skips_lost,
-                   "go on without missing or damaged objects, and name their offsets");
+                   "go on without objects that cannot be read, and name their offsets");
+  add_parsed(command, "--offsets", "WHICH", "of groups: consistent with the restored records (default), or newest",
+             [&request](const std::string& text) -> std::string {
+               if (text != "consistent" && text != "newest") return "it must be consistent or newest";
+               request.takes_newest_offsets = text == "newest";
+               return {};
+             });
   command.add_flag("--dry-run", request.is_dry_run, "only show what would be done");
   command.add_flag_callback(
       "--abandon", [&request] { request.action = RemoteRequest::Action::kAbandon; },

@@ -12,13 +12,23 @@
 
 namespace braid::broker {
 
+namespace {
+
+/// An adoption raises the last epoch of the remote log above the local one, to replace markers that contradict it.
+bool must_restart_at_remote_end(const storage::PartitionView& view, const RemotePartition& remote) {
+  return view.end < remote.end ||
+         (view.start < remote.end && !view.epochs.empty() && view.epochs.back().epoch < remote.last_epoch);
+}
+
+}  // namespace
+
 // A single broker's log has one history, so all that this discards is in the bucket or was deleted.
 protocol::Result<void> continue_remote_log(HostedStore& store, storage::PartitionId stored, const TopicImage& topic,
                                            std::int32_t index) {
   const RemotePartition* const remote = topic.settings->remote ? topic.settings->remote->find(index) : nullptr;
   if (remote == nullptr) return protocol::ok();
   const storage::PartitionView view = store.log().view(stored);
-  if (view.end >= remote->end) return protocol::ok();
+  if (!must_restart_at_remote_end(view, *remote)) return protocol::ok();
   storage::LeaderEpoch epoch{remote->last_epoch.value + 1};
   if (!view.epochs.empty()) epoch = std::max(epoch, storage::LeaderEpoch{view.epochs.back().epoch.value + 1});
   const storage::Offset old_end = view.end;
@@ -42,7 +52,7 @@ std::vector<std::pair<storage::TopicId, std::int32_t>> close_logs_below_remote_e
     if (remote == nullptr || before == nullptr || before->settings->remote.get() == remote) continue;
     for (const auto& state : remote->partitions) {
       Partition* const partition = registry.find(after->id, state->index);
-      if (partition == nullptr || partition->view().end >= state->end) continue;
+      if (partition == nullptr || !must_restart_at_remote_end(partition->view(), *state)) continue;
       registry.close(*partition);
       closed.emplace_back(after->id, state->index);
     }

@@ -11,8 +11,7 @@ std::vector<UploadId> find_suspects(std::span<const UploadId> manifests, const U
     if (each == committed || each.writer == kRestoreWriter) continue;
     const RemoteWriter* const writer = writers.find(each.writer).get();
     if (writer != nullptr && writer->trust == RemoteWriter::Trust::kAdopted) continue;
-    if (writer == nullptr || each.time_ms > writer->retired_ms || each.sequence - 1 > committed.sequence)
-      suspects.push_back(each);
+    if (writer == nullptr || each.sequence - 1 > committed.sequence) suspects.push_back(each);
     if (suspects.size() == kSuspectManifestsMax) break;
   }
   return suspects;

@@ -33,7 +33,7 @@ struct RemoteWritersById {
 };
 using RemoteWriters = SharedIndex<RemoteWriter, RemoteWritersById>;
 
-/// The manifests that this cluster cannot have written: their writer is unknown or had retired, or they are more than
+/// The manifests that this cluster cannot have written: their writer is unknown, or they are more than
 /// one step ahead of the committed manifest. Outdated metadata finds too many, so the latest has to confirm them.
 std::vector<UploadId> find_suspects(std::span<const UploadId> manifests, const UploadId& committed,
                                     const RemoteWriters& writers);

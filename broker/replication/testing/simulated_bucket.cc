@@ -9,17 +9,19 @@ namespace braid::broker {
 SimulatedBucket::SimulatedBucket(SimulatedWorld& world) : world_(world) {
   contents().set_page_entries_max(world.random.between<std::size_t>(5, 200));
   const int fault_percent = world.random.between(0, 12);
-  contents().set_fault_plan([this, fault_percent](ObjectCall /*call*/, const std::string& /*key*/) {
+  contents().set_fault_plan([this, fault_percent](ObjectCall call, const std::string& /*key*/) {
     constexpr std::array kFaults{ObjectFault::kUnavailable, ObjectFault::kLostResponse, ObjectFault::kLate,
                                  ObjectFault::kDamage};
-    if (world_.now < outage_until_) return ObjectFault::kUnavailable;
+    if (world_.now < outage_until_ && (!is_full_ || call == ObjectCall::kPut)) return ObjectFault::kUnavailable;
     return world_.has_faults && world_.random.percent(fault_percent) ? world_.random.pick(kFaults) : ObjectFault::kNone;
   });
 }
 
 void SimulatedBucket::step() {
-  if (world_.has_faults && world_.random.between(0, 300) == 0)
+  if (world_.has_faults && world_.random.between(0, 300) == 0) {
     outage_until_ = world_.now + std::chrono::milliseconds(world_.random.between(0, 2500));
+    is_full_ = world_.random.percent(50);
+  }
   if (world_.random.percent(2)) contents().deliver_late_calls();
 }
 
@@ -34,7 +36,7 @@ void SimulatedBucket::check_remote_log(std::size_t partition) {
   SafetyChecker& checker = world_.checkers[partition];
   if (state.manifest.empty()) return;
   std::vector<SimulatedBatch>& uploaded = uploaded_[partition];
-  storage::Offset next = state.manifest_start;
+  storage::Offset next = state.start;
   RemoteTotals totals;
   const auto read_object = [&](const ManifestEntry& entry) {
     const auto bytes = contents().find(key_in_folder(folder_of(partition), entry.name()));
@@ -58,7 +60,8 @@ void SimulatedBucket::check_remote_log(std::size_t partition) {
   checker.insist(tree.has_value() && tree->for_each_object(next, std::nullopt, read_object).has_value(),
                  "a committed manifest or one of its pages was deleted");
   checker.insist(next == state.end || !state.has_records(), "the remote log ends before the committed end");
-  checker.insist(totals.objects == state.totals.objects && totals.bytes == state.totals.bytes,
+  checker.insist(state.manifest_start < state.start ||
+                     (totals.objects == state.totals.objects && totals.bytes == state.totals.bytes),
                  "the committed totals differ from the objects");
 }
 

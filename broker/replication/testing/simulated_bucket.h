@@ -34,6 +34,7 @@ class SimulatedBucket {
   SimulatedWorld& world_;
   MemoryObjectStore store_;
   protocol::Instant outage_until_;
+  bool is_full_ = false;                                // the outage concerns only writes
   PerPartition<std::vector<SimulatedBatch>> uploaded_;  // all that a committed manifest has ever listed
 };
 

@@ -106,8 +106,13 @@ void SimulatedTiering::observe(const SimulatedBroker& broker, std::size_t partit
     leader.update = leader.machine.begin_update(facts);
     leader.planned_log_end = log.end;
   } else if (leader.due == TieringMachine::Task::kSweep) {
-    leader.machine.begin_sweep();
-    leader.sweep = state;
+    leader.sweep = leader.machine.begin_sweep(facts);
+  } else if (leader.due == TieringMachine::Task::kExpire) {
+    leader.planned_log_end = log.end;
+    const auto start = run_expiry({bucket_.store(), SimulatedBucket::folder_of(partition), writers_},
+                                  leader.machine.begin_expiry(facts));
+    if (start.has_error()) return leader.machine.failed(now_ms());
+    leader.machine.expired(*start);
   }
 }
 
@@ -191,7 +196,7 @@ bool SimulatedTiering::is_uploaded(std::size_t partition) {
   const BrokerId id = cluster_.state(partition).leader;
   const std::optional<Leader>& leader = leaders_[id][partition];
   const RemotePartition& state = cluster_.metadata().remote[partition];
-  return leader && leader->due == TieringMachine::Task::kNone && leader->machine.is_at_rest(now_ms()) &&
+  return leader && leader->due == TieringMachine::Task::kNone && leader->machine.is_at_rest() &&
          state.end == cluster_.broker(id).log(partition).end && state.unswept_objects == 0;
 }
 

@@ -18,7 +18,9 @@
 #include "broker/tiering/admin/limits.h"
 #include "broker/tiering/catalog/catalog.h"
 #include "broker/tiering/manifest/object_keys.h"
+#include "broker/tiering/manifest/recovery.h"
 #include "broker/tiering/service/limits.h"
+#include "broker/tiering/service/rollback_detection.h"
 
 namespace braid::broker {
 namespace {
@@ -76,27 +78,9 @@ bool is_as_surveyed(JobCluster& cluster, const MetadataImage& image, const Adopt
   if (remote != nullptr && remote->generation != uploads.generation && remote->partitions.size() > 0) return false;
   const RemotePartition current = remote_state_of(*topic, uploads.own.index);
   if (current.manifest != uploads.own.manifest || current.start != uploads.own.start) return false;
-  return step.action != AdoptionAction::kContinue || uploads.local_end >= step.state->end ||
+  return step.action != AdoptionAction::kContinue ||
+         (uploads.local_end >= step.state->end && !uploads.replaces_markers) ||
          cluster.log_end(uploads.topic, uploads.own.index) == uploads.local_end;
-}
-
-/// For each limit of retention that is lower in this cluster than in the catalog, the command that restores it.
-std::vector<std::string> commands_to_keep_retention(const SavedTopics& saved, const MetadataImage& image) {
-  std::vector<std::string> commands;
-  for (const SavedTopic& each : saved.topics) {
-    const TopicImage* const topic = image.find(each.id);
-    if (topic == nullptr || topic->settings->tiering == nullptr) continue;
-    for (const char* const key : {"retention.ms", "retention.bytes"}) {
-      const OwnConfigs& source = each.configs.contains(key) ? each.configs : saved.defaults;
-      const std::optional<std::int64_t> later = source.contains(key) ? parse_integer(source.at(key)) : std::nullopt;
-      const auto text = value_in_force(*find_resource_key(ConfigResource::kTopic, key), topic->configs, *image.broker);
-      const std::int64_t own = parse_integer(text.value_or("")).value_or(-1);
-      if (later && own >= 0 && (*later < 0 || *later > own))
-        commands.push_back(fmt::format("braid topic alter --config {}={} {}{}", key, *later,
-                                       topic->name.starts_with('-') ? "-- " : "", topic->name));
-    }
-  }
-  return commands;
 }
 
 class Adoption {
@@ -148,15 +132,30 @@ class Adoption {
     TRY(std::vector<LaterUploads> partitions, find_later_uploads(job_, *image_, saved.topics));
     for (LaterUploads& each : partitions) {
       if (each.relation == UploadRelation::kNone) {
-        if (each.own.has_records() && !each.has_own_manifest)
-          unlisted_.push_back(fmt::format("{}-{}", each.name, each.own.index));
+        if (each.own.has_records() && !each.has_own_manifest) TRY_DO(note_lost_manifest(each));
         continue;
       }
       writers_.insert(each.writers.begin(), each.writers.end());
       const AdoptionAction action = choose_adoption_action(each.relation, job_.request.discard);
       steps_.push_back({std::move(each), action});
     }
-    if (!steps_.empty() && !saved.topics.empty()) writers_.insert(catalog_writer_);
+    if ((!steps_.empty() || !retention_commands_.empty()) && !saved.topics.empty()) writers_.insert(catalog_writer_);
+    return {};
+  }
+
+  /// Only a broker that has the partition can tell that the local log and the remaining objects cover it.
+  Outcome<> note_lost_manifest(const LaterUploads& uploads) {
+    const Outcome<LocalLogSample> local = job_.cluster.sample_log(uploads.topic, uploads.own.index, storage::Offset{0});
+    const storage::Offset local_start = local.has_value() ? local->start : uploads.own.end;
+    TRY(const auto objects,
+        to_outcome(find_objects(job_.store, uploads.folder, [](const ObjectName&) { return true; })));
+    storage::Offset covered = uploads.own.start;
+    for (const FoundObject& each : objects)
+      if (each.name.begin <= covered) covered = std::max(covered, each.name.end);
+    ++lost_manifests_;
+    if (covered >= local_start) return {};
+    unlisted_.push_back(fmt::format("{}-{}", uploads.name, uploads.own.index));
+    if (local.has_value()) unlisted_.back() += fmt::format(" below offset {}", local_start.value);
     return {};
   }
 
@@ -204,10 +203,11 @@ class Adoption {
                       "records may be deleted. To keep them, run `{}`",
                       command));
     if (!unlisted_.empty())
-      lines.push_back(fmt::format(
-          "this store lacks the remote records of {} partitions, such as {}, whose uploads stay stopped. Correct "
-          "remote.storage.url, copy the objects here, or delete those records. `braid remote verify` names them all",
-          unlisted_.size(), unlisted_.front()));
+      lines.push_back(
+          fmt::format("this store lacks the remote records of {} partitions, such as {}. Where the local log lacks "
+                      "them too, uploads stay stopped. Correct remote.storage.url, copy the objects here, or delete "
+                      "those records. `braid remote verify` names all partitions",
+                      unlisted_.size(), unlisted_.front()));
     if (!report_.problems.empty() && !has_action(AdoptionAction::kRefuse))
       report_.problems.emplace_back("nothing was adopted; `--discard conflicting` accepts this");
   }
@@ -332,6 +332,11 @@ class Adoption {
       warnings.emplace_back(
           "the continued records fall under this broker's retention, and its groups keep their offsets. Records that "
           "were not uploaded are lost, and new ones reuse their offsets");
+    if (lost_manifests_ > 0)
+      warnings.push_back(
+          fmt::format("the brokers upload the local records of {} partitions again; `braid remote verify` passes once "
+                      "they are done",
+                      lost_manifests_));
     if (has_action(AdoptionAction::kDiscard))
       warnings.emplace_back("the discarded uploads are deleted from the bucket");
     if (report_.table("adopted_writers").empty()) return;
@@ -346,7 +351,8 @@ class Adoption {
   std::vector<AdoptionStep> steps_;  // those of a generation are adjacent
   std::set<WriterId> writers_;
   WriterId catalog_writer_ = 0;        // of the topics that read_catalog() returned
-  std::vector<std::string> unlisted_;  // the partitions whose committed manifest is missing
+  std::vector<std::string> unlisted_;  // the partitions with records that may be in neither tier
+  std::size_t lost_manifests_ = 0;
   std::vector<std::string> retention_commands_;
   RemoteReport report_;
 };

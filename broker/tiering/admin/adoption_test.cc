@@ -7,7 +7,7 @@
 
 #include "broker/metadata/tiering_records.h"
 #include "broker/testing/remote_jobs.h"
-#include "broker/tiering/admin/stored_partition.h"
+#include "broker/tiering/manifest/stored_partition.h"
 #include "broker/tiering/rules/limits.h"
 #include "broker/tiering/service/tiering.h"
 #include "broker/tiering/service/tiering_status.h"
@@ -240,6 +240,32 @@ TEST_P(AdoptionOnBackup, LaterTopicsAndPartitionsAreNamedAndCanBeKept) {
     EXPECT_TRUE(tiered.eventually([&] { return tiered.bucket().keys(folder).empty(); })) << folder;
   EXPECT_TRUE(tiered.saves_topics());
   expect_history(12, 12);
+}
+
+TEST_P(AdoptionOnBackup, ASnapshotOfARunningBrokerChangesNothingUnderItsOlderRetention) {
+  ASSERT_TRUE(tiered.alter({{"retention.bytes", "99999"}}).ok());
+  tiered.back_up();
+  ASSERT_TRUE(tiered.alter({{"retention.bytes", "-1"}}).ok() && tiered.saves_topics());
+  tiered.restart_on_backup();
+  ASSERT_TRUE(stops());
+  tiered.idle();
+  EXPECT_TRUE(mentions(adopt(), "run `braid topic alter --config retention.bytes=-1 t`"));
+}
+
+TEST_P(AdoptionOnBackup, ARetentionThatWasLoweredDuringAnOutageIsNoRollback) {
+  tiered.bucket().begin_outage();
+  ASSERT_TRUE(tiered.alter({{"retention.bytes", "99999"}}).ok());
+  tiered.restart();
+  tiered.bucket().end_outage();
+  expect_history(12, 12);
+}
+
+TEST_P(AdoptionOnBackup, LaterUploadsAreNoticedWithoutAnUpload) {
+  ASSERT_TRUE(tiered.alter({{"remote.upload.ms", "9999999999999"}}).ok());
+  tiered.back_up();
+  upload_separately(1);
+  tiered.restart_on_backup();
+  EXPECT_TRUE(stops());
 }
 
 }  // namespace

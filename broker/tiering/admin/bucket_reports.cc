@@ -5,10 +5,11 @@
 #include <utility>
 
 #include "broker/config/excerpt.h"
+#include "broker/config/value.h"
 #include "broker/metadata/tiering_records.h"
 #include "broker/tiering/admin/limits.h"
 #include "broker/tiering/admin/restore_journal.h"
-#include "broker/tiering/admin/stored_partition.h"
+#include "broker/tiering/manifest/stored_partition.h"
 
 namespace braid::broker {
 namespace {
@@ -38,7 +39,7 @@ void add_stored_partitions(const RemoteJob& job, const std::vector<SourceTopic>&
   std::vector<std::string> errors(topics.size());
   for_each_on_threads(partitions.size(), job.threads, [&](std::size_t next) {
     const auto [number, index] = partitions[next];
-    const ObjectResult<RemotePartition> state = load_source_partition(job.store, topics[number], index);
+    const ObjectResult<RemotePartition> state = load_source_partition(topics[number], index);
     if (state.has_value()) ranges[number][static_cast<std::size_t>(index)] = saved_range_of(*state);
     if (state.has_error() && !has_failed[number].exchange(true)) errors[number] = state.error().message;
     ++job.progress.partitions_done;
@@ -58,9 +59,25 @@ Outcome<> add_listed_cluster(const RemoteJob& job, const std::vector<Catalog>& c
       .push_back(boost::json::object{{"cluster", source_id_of(catalogs.front())},
                                      {"this_cluster", catalogs.front().store_folder == own_folder},
                                      {"topics", topics.size()},
-                                     {"changed_at", catalogs.front().saved_ms}});
+                                     {"changed_at", catalogs.front().saved_ms},
+                                     {"url", catalogs.front().store->url()}});
+  add_uncovered_topics(catalogs.front(), report);
   for (const SourceTopic& source : topics) report.table("topics").push_back(source_topic_row(source));
   if (!job.request.source.empty()) add_stored_partitions(job, topics, report);
+  return {};
+}
+
+Outcome<> add_clusters_in(ObjectStore& store, const RemoteJob& job, RemoteReport& report) {
+  TRY(const ObjectPage top, to_outcome(list_objects(store, {.recursive = false}, kRemoteJobListedKeysMax)));
+  for (const std::string& folder : top.folders) {
+    if (!is_object_key(folder + "any")) continue;
+    const ObjectResult<std::vector<Catalog>> catalogs = load_catalogs(store, folder, CatalogParts::kTopics);
+    if (catalogs.has_error()) {
+      report.problems.push_back(catalogs.error().message);
+      continue;
+    }
+    for (const Catalog& each : *catalogs) TRY_DO(add_listed_cluster(job, {each}, report));
+  }
   return {};
 }
 
@@ -69,20 +86,23 @@ Outcome<> add_listed_cluster(const RemoteJob& job, const std::vector<Catalog>& c
 Outcome<std::vector<Catalog>> load_source_catalogs(const RemoteJob& job, const std::string& cluster_id,
                                                    CatalogParts parts) {
   std::vector<Catalog> catalogs;
-  for (const std::string& folder : {cluster_folder(cluster_id), cluster_id + '/'}) {  // a copy may have any name
-    if (!catalogs.empty() || cluster_id.empty() || !is_object_key(folder + "any")) continue;
-    TRY(catalogs, to_outcome(load_catalogs(job.store, folder, parts)));
+  for (ObjectStore* const store : {job.restore_store, &job.store}) {
+    for (const std::string& folder : {cluster_folder(cluster_id), cluster_id + '/'}) {  // a copy may have any name
+      if (store == nullptr || !catalogs.empty() || cluster_id.empty() || !is_object_key(folder + "any")) continue;
+      TRY(catalogs, to_outcome(load_catalogs(*store, folder, parts)));
+    }
   }
   if (catalogs.empty())
     return Failure{fmt::format("{} has no tiered topics of a cluster with the id '{}'; see `braid remote list`",
-                               job.store.url(), excerpt(cluster_id))};
+                               (job.restore_store != nullptr ? *job.restore_store : job.store).url(),
+                               excerpt(cluster_id))};
   TRY(const std::string own_folder, own_store_folder(job));
   std::ranges::stable_partition(catalogs, [&](const Catalog& each) { return each.store_folder != own_folder; });
   return catalogs;
 }
 
-ObjectResult<RemotePartition> load_source_partition(ObjectStore& store, const SourceTopic& source, std::int32_t index) {
-  TRY(RemotePartition state, load_partition_state(store, source.folder(index), index));
+ObjectResult<RemotePartition> load_source_partition(const SourceTopic& source, std::int32_t index) {
+  TRY(RemotePartition state, load_partition_state(*source.catalog->store, source.folder(index), index));
   if (state.manifest.empty() && source.topic->has_uploads(index)) return lost_manifests_error(source.folder(index));
   return state;
 }
@@ -123,21 +143,13 @@ void add_partition_rows(const std::string& topic, const std::vector<SavedRange>&
 
 Outcome<RemoteReport> list_bucket(const RemoteJob& job) {
   RemoteReport report;
-  for (const char* const name : {"clusters", "topics", "unfinished_restores"}) report.table(name);
+  for (const char* const name : {"clusters", "topics", "unfinished_restores", "uncovered_topics"}) report.table(name);
   if (!job.request.source.empty()) {
     TRY(const std::vector<Catalog> catalogs, load_source_catalogs(job, job.request.source, CatalogParts::kTopics));
     TRY_DO(add_listed_cluster(job, catalogs, report));
   } else {
-    TRY(const ObjectPage top, to_outcome(list_objects(job.store, {.recursive = false}, kRemoteJobListedKeysMax)));
-    for (const std::string& folder : top.folders) {
-      if (!is_object_key(folder + "any")) continue;
-      const ObjectResult<std::vector<Catalog>> catalogs = load_catalogs(job.store, folder, CatalogParts::kTopics);
-      if (catalogs.has_error()) {
-        report.problems.push_back(catalogs.error().message);
-        continue;
-      }
-      for (const Catalog& each : *catalogs) TRY_DO(add_listed_cluster(job, {each}, report));
-    }
+    for (ObjectStore* const store : {job.restore_store, &job.store})
+      if (store != nullptr) TRY_DO(add_clusters_in(*store, job, report));
   }
   const RestoreJournal journal(job.store, job.cluster_id);
   TRY(const std::vector<SavedRestore> entries, to_outcome(journal.load_entries()));
@@ -146,6 +158,32 @@ Outcome<RemoteReport> list_bucket(const RemoteJob& job) {
         .push_back(boost::json::object{
             {"cluster", entry.source_cluster}, {"topic", entry.name}, {"folder", journal.folder_of(entry)}});
   return report;
+}
+
+SavedRange saved_range_of(const RemotePartition& state) {
+  return {state.start.value, state.end.value, state.totals.objects, state.totals.bytes, state.totals.timestamp_max};
+}
+
+void add_uncovered_topics(const Catalog& catalog, RemoteReport& report) {
+  const SavedTopics& saved = catalog.saved;
+  const std::string cluster = source_id_of(catalog);
+  boost::json::array& rows = report.table("uncovered_topics");
+  for (const std::string& name : saved.untiered)
+    rows.push_back(boost::json::object{{"cluster", cluster}, {"topic", name}});
+  if (!saved.is_extended())
+    report.warnings.push_back(fmt::format(
+        "an earlier release wrote the catalog of '{}', so its untiered topics are unknown. They are not in the bucket",
+        excerpt(cluster)));
+  if (saved.untiered_count > 0)
+    report.warnings.push_back(
+        fmt::format("the bucket does not cover {} of the topics of '{}', because they are not tiered",
+                    saved.untiered_count, excerpt(cluster)));
+  for (const SavedTopic& topic : saved.topics) {
+    const auto disabled = topic.configs.find("remote.log.copy.disable");
+    if (disabled != topic.configs.end() && parse_boolean(disabled->second).value_or(false))
+      report.warnings.push_back(fmt::format(
+          "topic '{}' has remote.log.copy.disable=true, so the bucket lacks its later records", excerpt(topic.name)));
+  }
 }
 
 }  // namespace braid::broker

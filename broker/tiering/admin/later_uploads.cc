@@ -10,10 +10,11 @@
 #include "broker/metadata/tiering_records.h"
 #include "broker/partition/remote/commit_rules.h"
 #include "broker/tiering/admin/restore_journal.h"
-#include "broker/tiering/admin/stored_partition.h"
 #include "broker/tiering/manifest/manifest_builder.h"
+#include "broker/tiering/manifest/stored_partition.h"
 #include "broker/tiering/rules/limits.h"
 #include "broker/tiering/service/log_comparison.h"
+#include "protocol/records/record_batch.h"
 #include "protocol/wire/reader.h"
 
 namespace braid::broker {
@@ -54,6 +55,9 @@ bool is_later_manifest(const MetadataImage& image, const UploadId& manifest, con
   const RemoteWriter* const writer = writers.find(manifest.writer).get();
   const bool is_foreign = writer != nullptr && writer->trust == RemoteWriter::Trust::kForeign;
   if (is_foreign && writer->broker < 0) return manifest != uploads.own.manifest;
+  // The clock accuses nobody, but it shows more of what a foreign writer may lose.
+  if (is_foreign && manifest.time_ms > writer->retired_ms && manifest.sequence >= uploads.own.manifest.sequence)
+    return manifest != uploads.own.manifest;
   if (manifest.sequence > uploads.own.manifest.sequence &&
       (is_foreign || !image.clustered() || uploads.relation != UploadRelation::kContinues))
     return true;
@@ -72,18 +76,50 @@ ObjectResult<bool> descends_from_own(const LaterUploads& uploads, const Manifest
   return later.lists(last->name());
 }
 
-/// Returns why the partition cannot continue the later manifest, or nothing.
-ObjectResult<std::string> find_upload_conflict(const RemoteJob& job, const ManifestTree& tree, LaterUploads& uploads) {
-  const Outcome<LocalLogSample> local = job.cluster.sample_log(uploads.topic, uploads.own.index, tree.root->end);
+ObjectResult<LocalLogSample> sample_local_log(const RemoteJob& job, const LaterUploads& uploads,
+                                              storage::Offset limit) {
+  Outcome<LocalLogSample> local = job.cluster.sample_log(uploads.topic, uploads.own.index, limit);
   if (local.has_error()) return ObjectError{ObjectErrorCause::kUnavailable, {}, local.error().message};
-  uploads.local_end = local->end;
-  const storage::Offset common_end = std::min(local->end, tree.root->end);
-  if (common_end <= uploads.own.end || (local->start == local->end && local->end == common_end)) return std::string();
-  if (common_end <= tree.root->start)
+  return *std::move(local);
+}
+
+/// Returns why the local log below `end` differs from the later manifest, or nothing.
+ObjectResult<std::string> compare_with_uploads(const RemoteJob& job, const ManifestTree& tree,
+                                               const LaterUploads& uploads, storage::Offset end) {
+  TRY(const LocalLogSample local, sample_local_log(job, uploads, end));
+  if (end <= uploads.own.end || (local.start == local.end && local.end == end)) return std::string();
+  if (end <= tree.root->start)
     return fmt::format("the local records below offset {} have expired in the bucket; delete them to continue",
-                       common_end.value);
-  TRY(const bool is_same, has_same_batch(job.store, tree, storage::Offset{common_end.value - 1}, local->batch));
+                       end.value);
+  TRY(const bool is_same, has_same_batch(job.store, tree, storage::Offset{end.value - 1}, local.batch));
   return std::string(is_same ? "" : "the local log has other records at these offsets");
+}
+
+/// The offset from which the local log has only transaction markers that it has not uploaded.
+ObjectResult<storage::Offset> find_trailing_markers(const RemoteJob& job, const LaterUploads& uploads) {
+  storage::Offset begin = uploads.local_end;
+  for (; begin > uploads.own.end && uploads.local_end.value - begin.value < kTrailingMarkersMax; --begin.value) {
+    TRY(const LocalLogSample local, sample_local_log(job, uploads, begin));
+    if (local.batch.empty() || !protocol::RecordBatch(local.batch).control()) break;
+  }
+  return begin;
+}
+
+/// Returns why the partition cannot continue the later manifest, or nothing. A broker on a backup ends the transactions
+/// that were open in it. Those markers are no conflict, because the bucket has the outcomes that clients were told.
+ObjectResult<std::string> find_upload_conflict(const RemoteJob& job, const ManifestTree& tree, LaterUploads& uploads) {
+  TRY(const LocalLogSample local, sample_local_log(job, uploads, storage::Offset{0}));
+  uploads.local_end = local.end;
+  TRY(std::string conflict, compare_with_uploads(job, tree, uploads, std::min(local.end, tree.root->end)));
+  if (conflict.empty() && tree.root->spanning.empty()) return conflict;
+  TRY(const storage::Offset markers, find_trailing_markers(job, uploads));
+  if (markers == local.end || markers > tree.root->end) return conflict;
+  TRY(conflict, compare_with_uploads(job, tree, uploads, markers));
+  uploads.replaces_markers = conflict.empty();
+  // See continue_remote_log().
+  if (uploads.replaces_markers)
+    uploads.later.last_epoch = std::max(uploads.later.last_epoch, storage::LeaderEpoch{local.epoch.value + 1});
+  return conflict;
 }
 
 ObjectResult<> examine_later_manifest(const RemoteJob& job, const MetadataImage& image, LaterUploads& uploads) {
@@ -182,7 +218,7 @@ ObjectResult<RemotePartition> supersede_uploads(const RemoteJob& job, const Late
     const ManifestLoader load = caching_manifest_loader(job.store);
     const UploadId& list = uploads.has_own_manifest ? own.manifest : uploads.later.manifest;
     TRY(const ManifestTree tree, open_manifest_tree(uploads.folder, list, load));
-    TRY(objects, objects_of(tree));
+    TRY(objects, objects_of(tree, own.start));
     head.start = std::clamp(tree.root->start, own.start, own.end);
     std::erase_if(objects, [&](const ManifestEntry& each) { return each.end <= head.start || each.end > own.end; });
     if ((objects.empty() ? head.start : objects.back().end) != own.end)

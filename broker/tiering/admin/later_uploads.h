@@ -37,6 +37,7 @@ struct LaterUploads {
   std::int64_t sequence_max = 0;   // of all manifests in the folder
   bool has_own_manifest = false;
   std::vector<WriterId> writers = {};
+  bool replaces_markers = false;  // the local log ends in markers that may contradict them, and restarts at their end
 };
 
 /// Whether a running broker of this cluster has this writer id.

@@ -18,13 +18,19 @@ inline constexpr std::int64_t kRemoteJobLeaseMs = 15'000;
 /// Bounds how long a job repeats a request to the store.
 inline constexpr std::int64_t kRemoteJobRetryMsMax = std::int64_t{7} * 24 * 60 * 60 * 1000;
 
-/// How often a partition is read again, because a running cluster has replaced its manifest and deleted objects.
-inline constexpr int kPartitionReadAttemptsMax = 20;
-/// Bounds a listing of clusters, of manifests, or of the copied objects of one partition.
+/// Bounds a listing of clusters, or of the copied objects of one partition.
 inline constexpr std::size_t kRemoteJobListedKeysMax = std::size_t{4} << 20;
 /// A command that a report suggests names this many topics, and otherwise all.
 inline constexpr std::size_t kTopicsInPrintedCommandMax = 50;
 /// A report has this many warnings, and as many problems. Further ones are counted.
 inline constexpr std::size_t kRemoteReportLinesMax = 1000;
+
+/// A verification waits this often, and this long, for the brokers to save a topic in the catalog.
+inline constexpr int kCatalogPollsMax = 50;
+inline constexpr std::int64_t kCatalogPollMs = 100;
+/// An adoption looks for the last record of a log below this many transaction markers.
+inline constexpr std::int64_t kTrailingMarkersMax = 4096;
+/// A job remembers this many objects whose reads have failed.
+inline constexpr std::size_t kFailingObjectsMax = 100'000;
 
 }  // namespace braid::broker

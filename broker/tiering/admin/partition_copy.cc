@@ -7,8 +7,9 @@
 #include <utility>
 #include <vector>
 
-#include "broker/tiering/admin/stored_partition.h"
 #include "broker/tiering/format/object_reader.h"
+#include "broker/tiering/manifest/limits.h"
+#include "broker/tiering/manifest/stored_partition.h"
 
 namespace braid::broker {
 namespace {
@@ -56,9 +57,9 @@ Manifest head_of_remains(Manifest head, const std::vector<ManifestEntry>& object
   return head;
 }
 
-ObjectResult<> copy_verified_object(ObjectStore& store, const std::string& from, const std::string& to,
-                                    const ObjectSummary& summary) {
-  TRY(const ObjectPart whole, store.get(from, {0, summary.size_bytes()}));
+ObjectResult<> copy_verified_object(ObjectStore& source, const std::string& from, ObjectStore& store,
+                                    const std::string& to, const ObjectSummary& summary) {
+  TRY(const ObjectPart whole, source.get(from, {0, summary.size_bytes()}));
   LoadedObject loaded(whole);
   TRY_DO(verify_object(loaded, from, summary));
   return put_object(store, to, whole.bytes);
@@ -66,26 +67,34 @@ ObjectResult<> copy_verified_object(ObjectStore& store, const std::string& from,
 
 class PartitionCopier {
  public:
-  PartitionCopier(ObjectStore& store, const RemotePartitionCopy& copy, LargeCopies& large, JobProgress& progress)
-      : store_(store), copy_(copy), large_(large), progress_(progress) {}
+  PartitionCopier(ObjectStore& store, const RemotePartitionCopy& copy, LargeCopies& large, JobProgress& progress,
+                  std::vector<std::string>& notes)
+      : store_(store), copy_(copy), large_(large), progress_(progress), notes_(notes) {}
 
   ObjectResult<RemotePartition> run() {
-    RemotePartition state{.index = copy_.index};
-    const auto copy_tree = [&](const ManifestTree& tree) -> ObjectResult<> {
-      TRY(const std::vector<ManifestEntry> objects, objects_of(tree));
-      TRY(std::vector<ManifestEntry> copied, copy_objects(tree, objects));
-      const Manifest head = copied.size() == objects.size() ? *tree.root : head_of_remains(*tree.root, copied);
-      TRY(state, store_manifest(head, std::move(copied)));
-      return {};
-    };
-    TRY_DO(use_manifest(store_, copy_.from, newest_manifest(store_, copy_.from), copy_tree));
-    return state;
+    TRY(StoredLog stored, load_stored_log(copy_.source, copy_.from));
+    for (int attempt = 1;; ++attempt) {
+      ObjectResult<RemotePartition> copied = copy_log(stored);
+      if (copied.has_value() || !copied.error().not_found() || attempt == kPartitionReadAttemptsMax) return copied;
+      // A running source may have deleted objects meanwhile.
+      const UploadId used = stored.head.upload;
+      TRY(stored, load_stored_log(copy_.source, copy_.from));
+      if (stored.head.upload == used) return copied;
+    }
   }
 
  private:
+  ObjectResult<RemotePartition> copy_log(const StoredLog& stored) {
+    if (stored.head.upload.empty()) return RemotePartition{.index = copy_.index};
+    notes_.clear();
+    TRY_DO(accept_stored_log(stored, copy_.skips_lost, notes_));
+    TRY(std::vector<ManifestEntry> copied, copy_objects(stored.objects));
+    const Manifest head = copied.size() == stored.objects.size() ? stored.head : head_of_remains(stored.head, copied);
+    return store_manifest(head, std::move(copied));
+  }
+
   /// Returns those that are not lost.
-  ObjectResult<std::vector<ManifestEntry>> copy_objects(const ManifestTree& tree,
-                                                        const std::vector<ManifestEntry>& objects) {
+  ObjectResult<std::vector<ManifestEntry>> copy_objects(const std::vector<ManifestEntry>& objects) {
     TRY(const ObjectPage present, list_objects(store_, {copy_.to, false}, kRemoteJobListedKeysMax));
     progress_.bytes_done -= counted_bytes_.exchange(0);
     std::vector<ObjectResult<>> results(objects.size());
@@ -95,7 +104,7 @@ class PartitionCopier {
       const ManifestEntry& object = objects[number];
       const ListedObject wanted{key_in_folder(copy_.to, restored_entry(object).name()), object.summary().size_bytes()};
       const auto found = std::ranges::lower_bound(present.objects, wanted.key, {}, &ListedObject::key);
-      if (found == present.objects.end() || *found != wanted) results[number] = copy_one(tree, object, wanted.key);
+      if (found == present.objects.end() || *found != wanted) results[number] = copy_one(object, wanted.key);
       if (results[number].has_error() && !is_skipped(results[number].error())) {
         has_failed = true;
         return;
@@ -110,19 +119,20 @@ class PartitionCopier {
       if (results[number].has_value()) {
         copied.push_back(objects[number]);
       } else {
-        copy_.losses->push_back(fmt::format("the offsets {} to {} are lost: {}", objects[number].begin.value,
-                                            objects[number].end.value - 1, results[number].error().message));
+        notes_.push_back(fmt::format("the offsets {} to {} are lost: {}", objects[number].begin.value,
+                                     objects[number].end.value - 1, results[number].error().message));
       }
     }
     return copied;
   }
 
-  bool is_skipped(const ObjectError& error) const { return copy_.losses != nullptr && is_object_loss(error); }
+  bool is_skipped(const ObjectError& error) const { return copy_.skips_lost && is_object_loss(error); }
 
-  ObjectResult<> copy_one(const ManifestTree& tree, const ManifestEntry& object, const std::string& to) {
+  ObjectResult<> copy_one(const ManifestEntry& object, const std::string& to) {
     const bool is_large = object.summary().size_bytes() > kSmallObjectBytesMax;
     if (is_large) large_.acquire();
-    ObjectResult<> copied = copy_verified_object(store_, tree.key_of(object), to, object.summary());
+    ObjectResult<> copied =
+        copy_verified_object(copy_.source, key_in_folder(copy_.from, object.name()), store_, to, object.summary());
     if (is_large) large_.release();
     return copied;
   }
@@ -137,14 +147,30 @@ class PartitionCopier {
   const RemotePartitionCopy& copy_;
   LargeCopies& large_;
   JobProgress& progress_;
+  std::vector<std::string>& notes_;
   std::atomic<std::int64_t> counted_bytes_{0};
 };
 
 }  // namespace
 
 ObjectResult<RemotePartition> copy_partition(ObjectStore& store, const RemotePartitionCopy& copy, LargeCopies& large,
-                                             JobProgress& progress) {
-  return PartitionCopier(store, copy, large, progress).run();
+                                             JobProgress& progress, std::vector<std::string>& notes) {
+  return PartitionCopier(store, copy, large, progress, notes).run();
+}
+
+ObjectResult<> accept_stored_log(const StoredLog& stored, bool skips_lost, std::vector<std::string>& notes) {
+  if (stored.manifest_error.empty() || stored.head.upload.empty()) return {};
+  for (const OffsetGap& gap : stored.gaps) {
+    std::string loss = fmt::format("the offsets {} to {} are lost: no readable object has them, and {}",
+                                   gap.begin.value, gap.end.value - 1, stored.manifest_error);
+    if (!skips_lost) return ObjectError{ObjectErrorCause::kNotFound, {}, std::move(loss)};
+    notes.push_back(std::move(loss));
+  }
+  notes.push_back(
+      "its objects were found without the newest manifest, so deleted records may be back, and a lost first or last "
+      "object may go unnoticed: " +
+      stored.manifest_error);
+  return {};
 }
 
 }  // namespace braid::broker

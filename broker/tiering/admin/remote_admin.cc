@@ -14,6 +14,7 @@
 #include "broker/runtime/timer.h"
 #include "broker/tiering/admin/adoption.h"
 #include "broker/tiering/admin/bucket_reports.h"
+#include "broker/tiering/admin/isolating_store.h"
 #include "broker/tiering/admin/limits.h"
 #include "broker/tiering/admin/restore.h"
 #include "broker/tiering/admin/verification.h"
@@ -102,7 +103,7 @@ class LaneCluster final : public JobCluster {
     const Partition* const partition = registry_.find(topic, index);
     outcome_ = partition != nullptr ? Outcome<>() : Failure{"the partition is offline"};
     if (partition == nullptr) co_return;
-    sample = {partition->view().start, partition->view().end};
+    sample = {partition->view().start, partition->view().end, {}, partition->leader_epoch()};
     const storage::Offset end = std::min(limit, sample.end);
     if (end <= sample.start) co_return;
     const storage::ReadRequest request{storage::Offset{end.value - 1}, end, 1};
@@ -123,6 +124,18 @@ class LaneCluster final : public JobCluster {
   std::mutex mutex_;
   TaskControl waiting_;
   Outcome<> outcome_;  // the lane's until it signals
+};
+
+/// An object store as one job sees it. An adoption must see all that is there, so it never goes on without an object.
+struct JobStore {
+  JobStore(ObjectStore& shared, const RemoteRequest& request, TaskControl& control, const protocol::Clock& clock)
+      : isolating(shared, clock, std::chrono::milliseconds(request.retry_ms / 2)),
+        retrying(request.action == RemoteRequest::Action::kAdopt ? shared : isolating, control,
+                 Backoff(kRemoteJobFirstPause, kRemoteJobLongestPause),
+                 RetryingStore::Timeout{clock, std::chrono::milliseconds(request.retry_ms)}) {}
+
+  IsolatingStore isolating;
+  RetryingStore retrying;
 };
 
 Outcome<RemoteReport> run_remote_job(const RemoteJob& job) {
@@ -158,12 +171,17 @@ class RemoteAdmin::RunningJob {
       : request(std::move(wanted)), cluster(admin.registry_, admin.metadata_, admin.topics_) {}
 
   /// On a thread of its own.
-  void run(ObjectStore& shared, const protocol::Clock& clock, std::string cluster_id) {
-    RetryingStore store(shared, control, Backoff(kRemoteJobFirstPause, kRemoteJobLongestPause),
-                        RetryingStore::Timeout{clock, std::chrono::milliseconds(request.retry_ms)});
+  void run(ObjectStore& shared, ObjectStore* restore_store, const protocol::Clock& clock, std::string cluster_id) {
+    JobStore store(shared, request, control, clock);
+    std::optional<JobStore> other;
+    if (restore_store != nullptr) other.emplace(*restore_store, request, control, clock);
     const auto wall_ms = [&clock] { return clock.wall_now().milliseconds; };
-    result = run_remote_job(
-        {request, store, cluster, progress, std::move(cluster_id), random_uuid, wall_ms, kRemoteJobThreads});
+    int polls = 0;
+    const auto pause = [&] {
+      return ++polls <= kCatalogPollsMax && control.sleep(std::chrono::milliseconds(kCatalogPollMs));
+    };
+    result = run_remote_job({request, store.retrying, cluster, progress, std::move(cluster_id), random_uuid, wall_ms,
+                             kRemoteJobThreads, other ? &other->retrying : nullptr, pause});
     is_done = true;
   }
 
@@ -190,6 +208,7 @@ void RemoteAdmin::stop() {
     entry.second->control.cancel();
     entry.second->cluster.stop();
   }
+  if (restore_store_ != nullptr) restore_store_->cancel();
   if (workers_ != nullptr) workers_->stop();
 }
 
@@ -204,14 +223,22 @@ boost::asio::awaitable<RemoteResponse> RemoteAdmin::respond(RemoteRequest reques
       response.error_message = "The broker is running too many commands of `braid remote`.";
       co_return response;
     }
-    if (workers_ == nullptr) workers_ = std::make_unique<Workers>(kRemoteJobsMax);
+    if (workers_ == nullptr) {
+      const Outcome<std::shared_ptr<ObjectStore>> opened = open_restore_store(*metadata_.image()->broker);
+      if (opened.has_error()) {
+        response.error_code = protocol::ErrorCode::kUnknownServerError;
+        response.error_message = opened.error().message;
+        co_return response;
+      }
+      restore_store_ = *opened;
+      workers_ = std::make_unique<Workers>(kRemoteJobsMax);
+    }
     log_remote_job(request);
     const auto started = std::make_shared<RunningJob>(std::move(request), *this);
     started->asked_at = lane_.clock().now();
     jobs_.emplace(id, started);
-    workers_->run([started, &store = *store_, &clock = lane_.clock(), cluster_id = metadata_.state().cluster_id()] {
-      started->run(store, clock, cluster_id);
-    });
+    workers_->run([started, &store = *store_, other = restore_store_.get(), &clock = lane_.clock(),
+                   cluster_id = metadata_.state().cluster_id()] { started->run(store, other, clock, cluster_id); });
     spawn(lane_.loop(), supervise(started));
   }
   const std::shared_ptr<RunningJob> job = jobs_.at(id);

@@ -37,6 +37,7 @@ class RemoteAdmin {
   MetadataLog& metadata_;
   Topics& topics_;
   const std::shared_ptr<ObjectStore> store_;
+  std::shared_ptr<ObjectStore> restore_store_;  // from the first job on, if it is configured
   std::map<protocol::Uuid, std::shared_ptr<RunningJob>> jobs_;
   std::unique_ptr<Workers> workers_;  // from the first job on
 };

@@ -55,11 +55,23 @@ class RemoteAdminTest : public testing::Test {
   std::string source_id() { return source.node().node().metadata.state().cluster_id(); }
   std::string first_object() { return key_in_folder(source.folder(), source.objects().front().name()); }
   bool has_topic(const std::string& name) { return target.node().node().metadata.image()->find(name) != nullptr; }
+  void upload_separately(int count) {
+    for (int each = 0; each < count; ++each) {
+      source.append(1);
+      ASSERT_TRUE(source.uploads_all());
+    }
+  }
+  /// The offset that a restore would give the only group, or -1.
+  std::int64_t planned_offset(bool takes_newest) {
+    copy_bucket();
+    const RemoteReport report = restore({.is_dry_run = true, .takes_newest_offsets = takes_newest}).report;
+    return report.groups.empty() ? -1 : report.groups.front().offsets.front().offset;
+  }
   std::size_t saved_groups() {
     std::size_t count = 0;
     for (const std::string& key : source.bucket().keys())
       if (const auto groups = decode_saved_groups(source.bucket().find(key).value_or(protocol::Bytes())))
-        count += groups->size();
+        count += key.find("checkpoint") == std::string::npos ? groups->size() : 0;
     return count;
   }
 
@@ -234,6 +246,8 @@ TEST_F(RemoteAdminTest, ARepeatedRequestGetsTheReportOfTheFinishedJob) {
 }
 
 TEST_F(RemoteAdminTest, AStoreWithoutTheRemoteRecordsIsAdoptedOnlyOnRequest) {
+  ASSERT_TRUE(source.alter({{"local.retention.bytes", "0"}}).ok());
+  ASSERT_TRUE(source.eventually([&] { return source.partition().view().start.value == 40; }));
   source.restart(std::make_shared<MemoryBucket>());
   EXPECT_TRUE(mentions(run_job(source, {Action::kAdopt}), "problem: this store lacks the remote records of 1 part"));
   const RemoteResponse accepted = run_job(source, {.action = Action::kAdopt, .discard = RemoteRequest::Discard::kAll});
@@ -285,6 +299,95 @@ TEST_F(RemoteAdminTest, AStalledJobReportsProgressAndDoesNotDelayShutdown) {
   target.restart();
   target.bucket().set_stalled(false);
   EXPECT_TRUE(mentions(restore(), R"("status":"restored")"));
+}
+
+TEST_F(RemoteAdminTest, ObjectsAreRestoredWithoutTheirNewestManifestOrAnyManifest) {
+  upload_separately(4);
+  const std::string newest = manifest_key(source.folder(), source.remote().manifest);
+  const std::vector<std::function<void()>> faults = {
+      [&] { target.bucket().damage(newest, 20); }, [&] { target.bucket().erase(newest); },
+      [&] {
+        for (const std::string& key : target.bucket().keys(manifests_folder(source.folder())))
+          target.bucket().erase(key);
+      },
+      [&] {
+        for (const std::string& key : target.bucket().keys(cluster_folder(source_id())))
+          if (key.find("/topics/") != std::string::npos) target.bucket().damage(key, 20);
+      }};
+  for (const auto& fault : faults) {
+    copy_bucket();
+    fault();
+    const RemoteResponse response = restore();
+    ASSERT_EQ(response.report.problems, std::vector<std::string>());
+    ASSERT_TRUE(mentions(response, R"("start_offset":0,"end_offset":44)"));
+    ASSERT_TRUE(target.saves_topics());
+    EXPECT_EQ(run_job(target, {Action::kVerify}).report.problems, std::vector<std::string>());
+    ASSERT_EQ(delete_topic(target.node(), "t"), protocol::ErrorCode::kNone);
+  }
+}
+
+TEST_F(RemoteAdminTest, AnObjectThatIsLostWithTheManifestIsNamed) {
+  upload_separately(3);
+  copy_bucket();
+  target.bucket().damage(manifest_key(source.folder(), source.remote().manifest), 20);
+  target.bucket().erase(key_in_folder(source.folder(), source.objects().rbegin()[1].name()));
+  EXPECT_TRUE(mentions(restore(), "problem: topic 't': the offsets 41 to 41 are lost"));
+  EXPECT_TRUE(mentions(restore({.skips_lost = true}), "warning: t-0: the offsets 41 to 41 are lost"));
+  EXPECT_EQ(target.remote().end.value, 43);
+}
+
+TEST_F(RemoteAdminTest, AnObjectThatAlwaysFailsIsSkippedButAnOutageIsNot) {
+  upload_separately(2);
+  copy_bucket();
+  const std::string failing = key_in_folder(source.folder(), source.objects().rbegin()[1].name());
+  target.bucket().set_fault_plan([failing, is_down = false](ObjectCall /*call*/, const std::string& key) mutable {
+    is_down = is_down || key == failing;
+    return is_down ? ObjectFault::kUnavailable : ObjectFault::kNone;
+  });
+  EXPECT_FALSE(mentions(restore({.skips_lost = true}), "are lost"));
+  EXPECT_FALSE(has_topic("t"));
+  target.bucket().set_fault_plan([failing](ObjectCall /*call*/, const std::string& key) {
+    return key == failing ? ObjectFault::kUnavailable : ObjectFault::kNone;
+  });
+  EXPECT_TRUE(
+      mentions(run_job(target, {Action::kVerify, source_id()}), "problem: t-0: cannot read object '" + failing));
+  ASSERT_TRUE(mentions(restore({.skips_lost = true}), "t-0: the offsets 40 to 40 are lost"));
+  EXPECT_EQ(target.remote().end.value, 42);
+}
+
+TEST_F(RemoteAdminTest, VerifyFailsUntilARestoreIsFinishedAndNamesWhatOnlyTheSourceHas) {
+  source.create({}, "u");
+  ASSERT_TRUE(source.saves_topics());
+  copy_bucket();
+  for (const bool is_unfinished : {true, false}) {
+    restore({.topics = {"t"}, .stays_unfinished = is_unfinished});
+    ASSERT_TRUE(target.saves_topics());
+    const RemoteResponse response = run_job(target, {Action::kVerify});
+    EXPECT_EQ(response.report.problems.size(), is_unfinished ? 1U : 0U);
+    EXPECT_TRUE(mentions(response, "topic 'u' of 'the source' is not restored here"));
+  }
+}
+
+TEST_F(RemoteAdminTest, EveryReportNamesTheUntieredTopics) {
+  create_topic(source.node(), "_schemas", 1, {{"cleanup.policy", "compact"}});
+  ASSERT_TRUE(source.alter({{"retention.bytes", "999999"}}).ok() && source.saves_topics());
+  copy_bucket();
+  const std::string table = R"("uncovered_topics":[{"cluster":"the source","topic":"_schemas"}])";
+  for (const Action action : {Action::kList, Action::kVerify, Action::kRestore})
+    EXPECT_TRUE(mentions(run_job(target, {action, source_id()}), table));
+  EXPECT_TRUE(mentions(run_job(source, {Action::kVerify}), table));
+}
+
+TEST_F(RemoteAdminTest, AGroupDoesNotSkipInputWhoseOutputWasNotUploaded) {
+  source.create({{"remote.upload.ms", "9999999999999"}}, "output");
+  commit_offset(source, "g", "t", 7);
+  ASSERT_TRUE(source.eventually([&] { return planned_offset(false) == 7; }));
+  source.append(1, 10, "output");
+  commit_offset(source, "g", "t", 8);
+  ASSERT_TRUE(source.eventually([&] { return planned_offset(true) == 8; }));
+  EXPECT_EQ(planned_offset(false), 7);
+  ASSERT_TRUE(source.alter({{"remote.upload.ms", "0"}}, "output").ok());
+  EXPECT_TRUE(source.eventually([&] { return planned_offset(false) == 8; }));
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 
 #include "broker/metadata/metadata_change.h"
 #include "broker/tiering/admin/remote_messages.h"
+#include "broker/tiering/service/on_threads.h"
 #include "broker/tiering/store/object_store.h"
 #include "storage/types.h"
 
@@ -21,7 +22,8 @@ struct NewTopic;
 struct LocalLogSample {
   storage::Offset start = {};
   storage::Offset end = {};
-  protocol::Bytes batch = {};  // the last one below the limit; empty if there is none
+  protocol::Bytes batch = {};       // the last one below the limit; empty if there is none
+  storage::LeaderEpoch epoch = {};  // the latest
 };
 
 /// The cluster in which a job runs. The calls block. After a failure, a change may still have been made.
@@ -71,10 +73,10 @@ struct RemoteJob {
   std::function<protocol::Uuid()> new_id;
   std::function<std::int64_t()> wall_ms;
   std::size_t threads = 1;
+  ObjectStore* restore_store = nullptr;  // that of remote.restore.url, which is only read
+  /// Waits a moment for the brokers. Returns false once the job has waited long enough.
+  std::function<bool()> pause = [] { return false; };
 };
-
-/// Calls `work` for the indexes below `count`, on up to `threads` threads. One of them is the caller's.
-void for_each_on_threads(std::size_t count, std::size_t threads, const std::function<void(std::size_t)>& work);
 
 template <class Value>
 Outcome<Value> to_outcome(ObjectResult<Value> result) {

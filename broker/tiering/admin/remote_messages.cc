@@ -53,7 +53,9 @@ protocol::Bytes encode_remote_request(const RemoteRequest& request) {
                                          configs,
                                          request.retry_ms,
                                          static_cast<std::int8_t>(request.discard),
-                                         request.skips_lost};
+                                         request.skips_lost,
+                                         request.takes_newest_offsets,
+                                         request.stays_unfinished};
   return protocol::encode_to_bytes(data, 0);
 }
 
@@ -72,7 +74,9 @@ protocol::Result<RemoteRequest> decode_remote_request(protocol::ByteView body) {
                         .retry_ms = std::clamp<std::int64_t>(data.retry_ms, 0, kRemoteJobRetryMsMax),
                         .job = data.job,
                         .discard = static_cast<RemoteRequest::Discard>(data.discard),
-                        .skips_lost = data.skips_lost};
+                        .skips_lost = data.skips_lost,
+                        .takes_newest_offsets = data.takes_newest_offsets,
+                        .stays_unfinished = data.stays_unfinished};
   request.topics.assign(data.topics.begin(), data.topics.end());
   for (const auto& each : data.configs) request.configs.emplace(each.key, each.value);
   return request;

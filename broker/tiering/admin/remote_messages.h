@@ -31,7 +31,9 @@ struct RemoteRequest {
   std::int64_t retry_ms = 0;  // how long a request to the store is repeated
   protocol::Uuid job = {};
   Discard discard = Discard::kNothing;
-  bool skips_lost = false;  // a restore goes on without what is missing or damaged
+  bool skips_lost = false;            // a restore goes on without what is missing or damaged
+  bool takes_newest_offsets = false;  // instead of the checkpoint
+  bool stays_unfinished = false;      // until the request is repeated without this, once the groups have their offsets
 };
 
 struct RestoredOffset {

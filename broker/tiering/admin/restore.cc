@@ -13,7 +13,8 @@
 #include "broker/tiering/admin/partition_copy.h"
 #include "broker/tiering/admin/restore_journal.h"
 #include "broker/tiering/admin/restore_plan.h"
-#include "broker/tiering/admin/stored_partition.h"
+#include "broker/tiering/manifest/manifest_builder.h"
+#include "broker/tiering/manifest/stored_partition.h"
 
 namespace braid::broker {
 namespace {
@@ -64,11 +65,14 @@ class Restore {
     TRY_DO(select_topics());
     TRY_DO(load_entries());
     for (TopicRestore& topic : topics_) topic.outcome = plan(topic);
-    for_each_partition("checking", [&](TopicRestore& topic, std::int32_t index) { return survey(topic, index); });
+    // From here on, `braid remote verify` knows of the restore.
     if (!job_.request.is_dry_run) {
       for_each_topic("preparing", [&](TopicRestore& topic) {
         if (topic.is_pending()) topic.outcome = begin(topic);
       });
+    }
+    for_each_partition("checking", [&](TopicRestore& topic, std::int32_t index) { return survey(topic, index); });
+    if (!job_.request.is_dry_run) {
       for_each_partition("copying", [&](TopicRestore& topic, std::int32_t index) { return copy(topic, index); });
       for_each_topic("creating", [&](TopicRestore& topic) {
         if (topic.is_pending()) topic.outcome = create(topic);
@@ -76,7 +80,7 @@ class Restore {
       });
     }
     for (TopicRestore& topic : topics_) add_to_report(topic);
-    report_.groups = plan_restored_offsets(catalogs_, targets_);
+    report_.groups = plan_restored_offsets(catalogs_, targets_, job_.request.takes_newest_offsets, report_.warnings);
     return std::move(report_);
   }
 
@@ -94,9 +98,13 @@ class Restore {
       const SavedTopic& saved = *source.topic;
       topics_.push_back({.source = source, .record = {job_.request.source, saved.id, saved.generation, saved.name}});
     }
-    for (const Catalog& catalog : catalogs_)
+    add_uncovered_topics(catalogs_.front(), report_);
+    for (const Catalog& catalog : catalogs_) {
+      if (!catalog.unreadable_topics.empty())
+        report_.warnings.push_back("the copy of the list of topics is used: " + catalog.unreadable_topics);
       for (const std::string& message : catalog.unreadable_offsets)
-        report_.problems.push_back("the offsets of some groups are not restored: " + message);
+        report_.problems.push_back("the offsets of some groups are older or missing: " + message);
+    }
     return {};
   }
 
@@ -190,14 +198,14 @@ class Restore {
     state.index = index;
     const std::string folder = topic.source.folder(index);
     if (folder.empty()) return {};
-    ObjectResult<RemotePartition> loaded = load_source_partition(job_.store, topic.source, index);
-    if (loaded.has_error()) return skip_partition(topic, index, loaded.error());
-    state = *std::move(loaded);
-    if (!state.manifest.empty()) return {};
-    TRY(const bool has_objects, has_any_object(job_.store, folder));
-    if (has_objects)
-      topic.losses[static_cast<std::size_t>(index)].emplace_back(
-          "it has objects but no manifest, and begins empty; its first upload was not finished");
+    const ObjectResult<StoredLog> stored = load_stored_log(*topic.source.catalog->store, folder);
+    if (stored.has_error()) return skip_partition(topic, index, stored.error());
+    if (stored->head.upload.empty() && topic.source.topic->has_uploads(index))
+      return skip_partition(topic, index, lost_manifests_error(folder));
+    TRY_DO(accept_stored_log(*stored, job_.request.skips_lost, topic.losses[static_cast<std::size_t>(index)]));
+    state = state_of_manifest(index, stored->head);
+    job_.progress.bytes += state.totals.bytes;
+    if (state.totals.objects > 0) ++partitions_with_objects_;
     return {};
   }
 
@@ -225,21 +233,20 @@ class Restore {
       topic.has_begun = true;
       if (const ObjectResult<> begun = journal_.begin(topic.record); begun.has_error()) return begun.error().failure();
     }
-    for (const RemotePartition& state : topic.states) {
-      job_.progress.bytes += state.totals.bytes;
-      if (state.totals.objects > 0) ++partitions_with_objects_;
-    }
     return {};
   }
 
   ObjectResult<> copy(TopicRestore& topic, std::int32_t index) {
     RemotePartition& state = topic.states[static_cast<std::size_t>(index)];
     if (state.manifest.empty()) return {};
-    const RemotePartitionCopy wanted{
-        topic.source.folder(index), partition_folder(journal_.folder_of(topic.record), index), index,
-        job_.threads / std::clamp<std::size_t>(partitions_with_objects_, 1, job_.threads),
-        job_.request.skips_lost ? &topic.losses[static_cast<std::size_t>(index)] : nullptr};
-    ObjectResult<RemotePartition> copied = copy_partition(job_.store, wanted, large_copies_, job_.progress);
+    const RemotePartitionCopy wanted{*topic.source.catalog->store,
+                                     topic.source.folder(index),
+                                     partition_folder(journal_.folder_of(topic.record), index),
+                                     index,
+                                     job_.threads / std::clamp<std::size_t>(partitions_with_objects_, 1, job_.threads),
+                                     job_.request.skips_lost};
+    ObjectResult<RemotePartition> copied =
+        copy_partition(job_.store, wanted, large_copies_, job_.progress, topic.losses[static_cast<std::size_t>(index)]);
     if (copied.has_error()) return skip_partition(topic, index, copied.error());
     state = *std::move(copied);
     if (state.manifest.empty())
@@ -283,6 +290,7 @@ class Restore {
       const bool exists = existing != nullptr && image_->stored_topic(*existing).id == topic.record.topic;
       topic.views.push_back(exists ? Outcome<>() : job_.cluster.create_topic({view->name, -1, -1, view->configs}));
     }
+    if (job_.request.stays_unfinished) return {};
     for (const SavedRestore& entry : topic.entries) TRY_DO(close_restore_entry(job_, journal_, entry));
     return {};
   }
@@ -351,7 +359,8 @@ Outcome<RemoteReport> abandon_restores(const RemoteJob& job) {
     if (!request.is_dry_run) TRY_DO(close_restore_entry(job, journal, entry));
     TRY(const auto latest, job.cluster.image());
     if (latest->find(entry.topic) != nullptr) {
-      report.warnings.push_back(fmt::format("topic '{}' was restored completely, and is kept", excerpt(entry.name)));
+      report.warnings.push_back(fmt::format(
+          "topic '{}' has all its records, and is kept. Its groups may lack their offsets", excerpt(entry.name)));
     } else {
       rows.push_back(boost::json::object{{"topic", entry.name}, {"folder", journal.folder_of(entry)}});
     }

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include <tuple>
 #include "broker/config/excerpt.h"
 #include "broker/config/value.h"
 #include "broker/metadata/mirror_records.h"
@@ -47,6 +48,18 @@ OwnConfigs restored_configs(const SourceTopic& source, const MetadataImage& imag
     warnings.push_back(fmt::format("topic '{}' had {}={}: {}", source.topic->name, excerpt(each.key),
                                    excerpt(each.source_value), each.reason));
   return std::move(plan.configs);
+}
+
+/// By group, whether it is a share group, topic and partition.
+using CheckpointIndex = std::map<std::tuple<std::string_view, bool, protocol::Uuid, std::int32_t>, const SavedOffset*>;
+
+CheckpointIndex index_checkpoint(const Catalog& catalog) {
+  CheckpointIndex index;
+  for (const SavedGroup& group : catalog.checkpoint) {
+    for (const SavedOffset& saved : group.offsets)
+      index[{group.id, group.is_share, saved.topic, saved.partition}] = &saved;
+  }
+  return index;
 }
 
 }  // namespace
@@ -133,21 +146,45 @@ void warn_of_restored_records(const NewTopic& topic, const std::vector<RemotePar
 }
 
 std::vector<RestoredGroup> plan_restored_offsets(const std::vector<Catalog>& catalogs,
-                                                 const std::map<protocol::Uuid, OffsetTarget>& targets) {
+                                                 const std::map<protocol::Uuid, OffsetTarget>& targets,
+                                                 bool takes_newest, std::vector<std::string>& warnings) {
   std::map<std::pair<std::string_view, bool>, std::vector<RestoredOffset>> by_group;
+  std::size_t rewound = 0;
+  bool has_newest = false;
   for (const Catalog& catalog : catalogs) {
+    const bool uses_checkpoint = !takes_newest && catalog.saved.is_extended();
+    const CheckpointIndex checkpoint = index_checkpoint(catalog);
     for (const SavedGroup& group : catalog.groups) {
       for (const SavedOffset& saved : group.offsets) {
         const auto target = targets.find(saved.topic);
         if (target == targets.end() || saved.offset < 0) continue;
         const std::vector<SavedRange>& partitions = *target->second.partitions;
         if (saved.partition < 0 || saved.partition >= std::ssize(partitions)) continue;
-        const std::int64_t end = partitions[static_cast<std::size_t>(saved.partition)].end;
-        by_group[{group.id, group.is_share}].push_back(
-            {target->second.name, saved.partition, std::min(saved.offset, end), saved.offset, saved.metadata});
+        const SavedRange& range = partitions[static_cast<std::size_t>(saved.partition)];
+        RestoredOffset restored{target->second.name, saved.partition, std::min(saved.offset, range.end), saved.offset,
+                                saved.metadata};
+        const auto found = checkpoint.find({group.id, group.is_share, saved.topic, saved.partition});
+        const SavedOffset safe = found != checkpoint.end() ? *found->second : SavedOffset{};
+        // An offset below the log start would be reset by the client, perhaps to the end.
+        if (uses_checkpoint && std::max(safe.offset, range.start) < restored.offset) {
+          restored.offset = std::max(safe.offset, range.start);
+          restored.metadata = safe.metadata;
+          ++rewound;
+        }
+        has_newest = has_newest || !uses_checkpoint;
+        by_group[{group.id, group.is_share}].push_back(std::move(restored));
       }
     }
   }
+  if (rewound > 0)
+    warnings.push_back(
+        fmt::format("{} of the groups' offsets are from an earlier time, up to which all tiered partitions are "
+                    "complete, so records are processed again. A first restore with `--offsets newest` avoids that, "
+                    "but may skip input whose output is lost",
+                    rewound));
+  if (has_newest)
+    warnings.emplace_back(
+        "groups get their newest saved offsets, so they may skip input whose output was not uploaded");
   std::vector<RestoredGroup> groups;
   groups.reserve(by_group.size());
   for (auto& [key, offsets] : by_group) groups.push_back({std::string(key.first), std::move(offsets), key.second});

@@ -47,8 +47,10 @@ struct OffsetTarget {
 };
 
 /// The offsets of the groups on the restored topics and views, which `targets` has by their ids in the source. Each is
-/// lowered to the restored end, so that no group skips records that are written later.
+/// lowered to the restored end, so that no group skips records that are written later. Unless `takes_newest` is set, it
+/// is also lowered to the catalog's checkpoint, or to the log start if that lacks it.
 std::vector<RestoredGroup> plan_restored_offsets(const std::vector<Catalog>& catalogs,
-                                                 const std::map<protocol::Uuid, OffsetTarget>& targets);
+                                                 const std::map<protocol::Uuid, OffsetTarget>& targets,
+                                                 bool takes_newest, std::vector<std::string>& warnings);
 
 }  // namespace braid::broker

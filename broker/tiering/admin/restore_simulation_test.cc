@@ -15,9 +15,9 @@
 #include "broker/testing/tiered_node.h"
 #include "broker/tiering/admin/restore.h"
 #include "broker/tiering/admin/restore_journal.h"
-#include "broker/tiering/admin/stored_partition.h"
 #include "broker/tiering/admin/verification.h"
 #include "broker/tiering/catalog/catalog.h"
+#include "broker/tiering/manifest/stored_partition.h"
 #include "broker/tiering/rules/bucket_tasks.h"
 
 namespace braid::broker::restore_simulation_test {
@@ -197,7 +197,7 @@ class World final : public ObjectStore, public JobCluster {
     EXPECT_EQ(remote_state_of(*topic, 0).end.value, kRecords);
     EXPECT_EQ(remote_state_of(*topic, 1).end.value, 2);
     EXPECT_EQ(remote_state_of(*topic, 2).end.value, 0);
-    EXPECT_EQ(run(verify_topics, "")->problems, std::vector<std::string>());
+    EXPECT_EQ(run(verify_objects, "")->problems, std::vector<std::string>());
   }
 
   const Source& source_;

@@ -8,13 +8,15 @@
 #include "broker/config/excerpt.h"
 #include "broker/metadata/tiering_records.h"
 #include "broker/tiering/admin/bucket_reports.h"
-#include "broker/tiering/admin/stored_partition.h"
+#include "broker/tiering/admin/restore_readiness.h"
 #include "broker/tiering/format/object_reader.h"
+#include "broker/tiering/manifest/stored_partition.h"
 
 namespace braid::broker {
 namespace {
 
 struct PartitionCheck {
+  ObjectStore* store = nullptr;
   std::size_t topic = 0;  // its row in the report
   std::string name = {};
   std::string folder = {};
@@ -54,7 +56,7 @@ Outcome<VerificationPlan> plan_own_verification(const RemoteJob& job) {
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {
       const RemotePartition state = remote_state_of(*topic, index);
       if (!state.has_records()) continue;
-      plan.partitions.push_back({plan.topics.size(), fmt::format("{}-{}", topic->name, index),
+      plan.partitions.push_back({&job.store, plan.topics.size(), fmt::format("{}-{}", topic->name, index),
                                  partition_folder(topic->settings->remote->folder, index),
                                  committed_manifest(job.cluster, *topic, index), state.start});
     }
@@ -65,17 +67,21 @@ Outcome<VerificationPlan> plan_own_verification(const RemoteJob& job) {
 
 Outcome<VerificationPlan> plan_source_verification(const RemoteJob& job, RemoteReport& report) {
   TRY(const auto catalogs, load_source_catalogs(job, job.request.source, CatalogParts::kTopicsAndOffsets));
-  for (const Catalog& catalog : catalogs)
+  add_uncovered_topics(catalogs.front(), report);
+  for (const Catalog& catalog : catalogs) {
+    if (!catalog.unreadable_topics.empty()) report.problems.push_back(catalog.unreadable_topics);
     report.problems.insert(report.problems.end(), catalog.unreadable_offsets.begin(), catalog.unreadable_offsets.end());
+  }
   TRY(const std::vector<SourceTopic> topics, select_source_topics(catalogs, job.request.topics));
   VerificationPlan plan;
   for (const SourceTopic& source : topics) {
     for (std::int32_t index = 0; !source.topic->generation.unset() && index < source.topic->partition_count; ++index) {
       const std::string folder = source.folder(index);
-      plan.partitions.push_back({plan.topics.size(),
+      plan.partitions.push_back({source.catalog->store,
+                                 plan.topics.size(),
                                  fmt::format("{}-{}", source.topic->name, index),
                                  folder,
-                                 newest_manifest(job.store, folder),
+                                 newest_manifest(*source.catalog->store, folder),
                                  {},
                                  source.topic->has_uploads(index)});
     }
@@ -88,7 +94,7 @@ Outcome<VerificationPlan> plan_source_verification(const RemoteJob& job, RemoteR
 ObjectResult<> verify_listed_objects(const RemoteJob& job, const ManifestTree& tree, std::size_t threads,
                                      std::set<std::string>& intact, PartitionCheck& check) {
   check.problems.clear();
-  TRY(const std::vector<ManifestEntry> objects, objects_of(tree));
+  TRY(const std::vector<ManifestEntry> objects, objects_of(tree, check.start));
   const std::int64_t counted = std::exchange(check.bytes, tree.root->totals.bytes);
   job.progress.bytes += check.bytes - counted;
   check.objects = std::ssize(objects);
@@ -96,7 +102,7 @@ ObjectResult<> verify_listed_objects(const RemoteJob& job, const ManifestTree& t
   for_each_on_threads(objects.size(), threads, [&](std::size_t number) {
     const std::string key = tree.key_of(objects[number]);
     if (intact.contains(key)) return;
-    results[number] = verify_object(job.store, key, objects[number].summary());
+    results[number] = verify_object(*check.store, key, objects[number].summary());
     if (results[number].has_value()) job.progress.bytes_done += objects[number].bytes;
   });
   const storage::Offset start = std::max(check.start, tree.root->start);
@@ -119,13 +125,13 @@ ObjectResult<> verify_listed_objects(const RemoteJob& job, const ManifestTree& t
 void verify_partition(const RemoteJob& job, std::size_t threads, PartitionCheck& check) {
   std::set<std::string> intact;
   bool has_manifest = false;
-  ObjectResult<> verified = use_manifest(job.store, check.folder, check.find, [&](const ManifestTree& tree) {
+  ObjectResult<> verified = use_manifest(*check.store, check.folder, check.find, [&](const ManifestTree& tree) {
     has_manifest = true;
     return verify_listed_objects(job, tree, threads, intact, check);
   });
   if (verified.has_value() && !has_manifest && check.had_uploads) verified = lost_manifests_error(check.folder);
   if (verified.has_value() && !has_manifest) {
-    const ObjectResult<bool> has_objects = has_any_object(job.store, check.folder);
+    const ObjectResult<bool> has_objects = has_any_object(*check.store, check.folder);
     if (has_objects.has_error()) verified = has_objects.error();
     if (has_objects.has_value() && *has_objects)
       check.problems.push_back(fmt::format(
@@ -144,6 +150,12 @@ void verify_partition(const RemoteJob& job, std::size_t threads, PartitionCheck&
 }  // namespace
 
 Outcome<RemoteReport> verify_topics(const RemoteJob& job) {
+  TRY(RemoteReport report, verify_objects(job));
+  if (job.request.source.empty()) TRY_DO(check_restore_readiness(job, report));
+  return report;
+}
+
+Outcome<RemoteReport> verify_objects(const RemoteJob& job) {
   RemoteReport report;
   TRY(VerificationPlan plan,
       job.request.source.empty() ? plan_own_verification(job) : plan_source_verification(job, report));

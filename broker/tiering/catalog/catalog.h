@@ -26,7 +26,12 @@ struct CatalogFile {
   std::string store_folder = {};
   std::int32_t section = kTopicsSection;
   UploadId upload = {};
+  bool is_checkpoint = false;  // see CatalogSection
 };
+
+/// The newest version of a section among files that are sorted newest first, or null.
+const CatalogFile* find_catalog_file(const std::vector<CatalogFile>& files, std::int32_t section,
+                                     bool is_checkpoint = false);
 
 /// The folder of the store's marker. It also holds the catalog, which is thus deleted after the last tiered topic.
 std::string store_folder(std::string_view cluster_id, const protocol::Uuid& store_id);
@@ -51,6 +56,9 @@ struct CatalogSection {
   UploadId upload = {};  // its sequence is chosen by the save
   protocol::Bytes content = {};
   bool is_empty = false;  // such a section is stored only to replace an earlier version
+  /// A section has a second series of versions. For groups, it holds offsets from a time up to which all tiered
+  /// partitions are uploaded. For the topics, it is a copy in case the first is lost.
+  bool is_checkpoint = false;
 };
 
 /// Stores each section above its versions in `listed`, and then deletes those. The caller must have checked after the
@@ -66,6 +74,9 @@ struct Catalog {
   SavedTopics saved = {};
   std::vector<SavedGroup> groups = {};
   std::vector<std::string> unreadable_offsets = {};  // a message for each section that is damaged
+  std::vector<SavedGroup> checkpoint = {};
+  std::string unreadable_topics = {};  // why the topics were read from their copy, if they were
+  ObjectStore* store = nullptr;        // in which it was found
 };
 
 enum class CatalogParts : std::uint8_t { kTopics, kTopicsAndOffsets };

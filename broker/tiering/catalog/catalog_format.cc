@@ -71,7 +71,10 @@ protocol::Bytes encode_saved_topics(const SavedTopics& saved) {
     topics.push_back({topic.id, topic.name, topic.generation, topic.partition_count, topic.replication_factor, own,
                       topic.uploaded_partitions});
   }
-  return encode_catalog_file(kSavedTopicsMagic, Data{saved.cluster_id, saved.producer_id_floor, defaults, topics});
+  const std::vector<std::string_view> untiered(saved.untiered.begin(), saved.untiered.end());
+  return encode_catalog_file(kSavedTopicsMagic,
+                             Data{saved.cluster_id, saved.producer_id_floor, defaults, topics, saved.version.restores,
+                                  saved.version.index, saved.untiered_count, untiered});
 }
 
 std::optional<SavedTopics> decode_saved_topics(protocol::ByteView bytes) {
@@ -79,6 +82,9 @@ std::optional<SavedTopics> decode_saved_topics(protocol::ByteView bytes) {
   protocol::SavedTopicsData data;
   if (!decode_catalog_file(kSavedTopicsMagic, bytes, arena, data) || data.producer_id_floor < 0) return std::nullopt;
   SavedTopics saved{std::string(data.cluster_id), data.producer_id_floor};
+  saved.version = {data.metadata_restores, data.metadata_index};
+  saved.untiered_count = data.untiered_count;
+  saved.untiered.assign(data.untiered.begin(), data.untiered.end());
   for (const auto& each : data.defaults) saved.defaults.emplace(each.key, each.value);
   for (const auto& each : data.topics) {
     if (each.partition_count < 1 || each.partition_count > kPartitionsPerTopicMax) return std::nullopt;

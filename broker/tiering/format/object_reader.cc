@@ -89,6 +89,19 @@ ObjectResult<ObjectIndex> load_object_index(ObjectStore& store, const std::strin
   return *std::move(index);
 }
 
+ObjectResult<ObjectSummary> load_object_summary(ObjectStore& store, const ListedObject& object) {
+  if (object.size_bytes < kObjectTrailerBytes) return damaged_object(object.key, "it is too short");
+  TRY(const ObjectPart trailer, store.get(object.key, {object.size_bytes - kObjectTrailerBytes, kObjectTrailerBytes}));
+  const std::uint64_t index_bytes = protocol::Reader(trailer.bytes).u32() + kObjectTrailerBytes;
+  if (index_bytes > object.size_bytes) return damaged_object(object.key, "it does not end with an index");
+  TRY(const ObjectPart part, store.get(object.key, {object.size_bytes - index_bytes, index_bytes}));
+  const Outcome<ObjectIndex> index = decode_object_index(part.bytes);
+  if (index.has_error()) return damaged_object(object.key, index.error().message);
+  const ObjectSummary summary = summarize_object(*index, part.bytes);
+  if (summary.size_bytes() != object.size_bytes) return damaged_object(object.key, "its size differs from its index");
+  return summary;
+}
+
 ObjectResult<ObjectBatches> load_blocks(ObjectStore& store, const std::string& key, const ObjectIndex& index,
                                         BlockRange blocks) {
   TRY(ObjectPart part, store.get(key, range_of(index, blocks)));

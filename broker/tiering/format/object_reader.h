@@ -40,6 +40,8 @@ struct ObjectBatches {
 Outcome<ObjectBatches> decode_blocks(const ObjectIndex& index, BlockRange blocks, protocol::Bytes bytes);
 
 ObjectResult<ObjectIndex> load_object_index(ObjectStore& store, const std::string& key, const ObjectSummary& summary);
+/// Derives from an object alone what its manifest would say of it. This takes two requests.
+ObjectResult<ObjectSummary> load_object_summary(ObjectStore& store, const ListedObject& object);
 ObjectResult<ObjectBatches> load_blocks(ObjectStore& store, const std::string& key, const ObjectIndex& index,
                                         BlockRange blocks);
 /// Reads the whole object piece by piece, and also checks each batch's own CRC.

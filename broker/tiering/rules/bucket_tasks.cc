@@ -21,8 +21,8 @@ ObjectResult<> for_each_listed_page(ObjectStore& store, const std::string& folde
   return {};
 }
 
-ObjectResult<std::vector<UploadId>> look_for_suspects(const BucketPlace& place, const std::string& folder,
-                                                      const UploadId& committed) {
+ObjectResult<std::vector<UploadId>> look_in_folder(const BucketPlace& place, const std::string& folder,
+                                                   const UploadId& committed) {
   std::vector<UploadId> suspects;
   const auto examine = [&](const std::vector<ListedObject>& objects) -> ObjectResult<> {
     std::vector<UploadId> manifests;
@@ -62,23 +62,18 @@ ObjectResult<Manifest> previous_manifest(const BucketPlace& place, const UpdateP
   return *loaded;
 }
 
-ObjectResult<> add_uploaded_objects(const BucketPlace& place, const UpdatePlan& plan, ManifestBuilder& builder,
+ObjectResult<> add_uploaded_objects(UploadAttempt& attempt, const UpdatePlan& plan, ManifestBuilder& builder,
                                     const ObjectUploader& upload_object, const std::function<bool()>& has_time,
                                     RemoteUpdate& update) {
   const Manifest& manifest = builder.manifest();
-  const auto entry_of = [&](const ObjectSummary& summary) {
-    return entry_of_object(summary, manifest.upload, plan.now_ms);
-  };
-  const auto key_of = [&](const ObjectSummary& summary) {
-    return key_in_folder(place.folder, entry_of(summary).name());
-  };
   const std::vector<SpanningTransaction> none;
   storage::Offset next = plan.begin;
   for (std::size_t count = 0; next < plan.end && count < kObjectsPerUploadMax && (count == 0 || has_time()); ++count) {
-    ObjectResult<StoredObject> stored = upload_object(next, next == manifest.end ? manifest.spanning : none, key_of);
-    if (stored.has_error() && count > 0 && stored.error().cause == ObjectErrorCause::kSource) break;
+    ObjectResult<StoredObject> stored =
+        attempt.store(upload_object, next, next == manifest.end ? manifest.spanning : none);
+    if (stored.has_error() && count > 0) break;
     if (stored.has_error()) return stored.error();
-    const ManifestEntry entry = entry_of(stored->summary);
+    const ManifestEntry entry = entry_of_object(stored->summary, manifest.upload, plan.now_ms);
     protocol::check(entry.begin == next, "the objects of an upload are contiguous");
     protocol::check(entry.begin < entry.end && entry.end <= plan.end, "an object ends within the planned range");
     builder.add(entry, std::move(stored->open));
@@ -121,6 +116,19 @@ ObjectResult<> add_abandoned(const BucketPlace& place, const RemotePartition& st
   return {};
 }
 
+/// An earlier process of this broker ended before this leader began, so it cannot have continued the leader's commits.
+std::vector<UploadId> find_running_predecessor(const BucketPlace& place, const std::vector<UploadId>& manifests) {
+  const RemoteWriter* const own = place.writers.find(place.first_commit.writer).get();
+  for (const UploadId& each : manifests) {
+    const RemoteWriter* const writer = place.writers.find(each.writer).get();
+    if (own == nullptr || writer == nullptr || writer == own || writer->trust == RemoteWriter::Trust::kAdopted)
+      continue;
+    if (writer->broker == own->broker && writer->retired_ms != INT64_MAX && each.sequence > place.first_commit.sequence)
+      return accuse_writer(each, place.writers);
+  }
+  return {};
+}
+
 /// These hold whatever the bucket lists.
 void check_sweep_may_delete(const ObjectName& name, const RemotePartition& state) {
   const bool may_be_pending = name.upload.sequence > state.manifest.sequence;
@@ -135,11 +143,41 @@ void check_sweep_may_delete(const ObjectName& name, const RemotePartition& state
 
 }  // namespace
 
+ObjectResult<std::vector<UploadId>> look_for_suspects(const BucketPlace& place, const UploadId& committed) {
+  return look_in_folder(place, manifests_folder(place.folder), committed);
+}
+
+ObjectResult<StoredObject> UploadAttempt::store(const ObjectUploader& upload_object, storage::Offset begin,
+                                                const std::vector<SpanningTransaction>& open) {
+  return upload_object(begin, open, [this](const ObjectSummary& summary) {
+    return keys_.emplace_back(
+        key_in_folder(place_.folder, {.upload = upload_, .begin = summary.begin, .end = summary.end}));
+  });
+}
+
+// The manifest may have been stored despite the error, and must not outlive its objects.
+ObjectError UploadAttempt::abandon(ObjectError error) {
+  const std::string manifest = manifest_key(place_.folder, upload_);
+  if (!keys_.empty() && place_.store.remove({&manifest, 1}).has_value())
+    static_cast<void>(place_.store.remove(keys_));  // or a later sweep does
+  return error;
+}
+
+ObjectResult<storage::Offset> run_expiry(const BucketPlace& place, const UpdatePlan& plan) {
+  TRY(const std::vector<UploadId> suspects, look_for_suspects(place, plan.before.manifest));
+  if (!suspects.empty()) return plan.before.start;  // updates and sweeps report them
+  TRY(Manifest previous, previous_manifest(place, plan));
+  ManifestBuilder builder(place.store, place.folder, std::move(previous), plan.before.manifest);
+  TRY_DO(builder.raise_start(plan.before.start));
+  TRY_DO(builder.expire(plan.retention, plan.backlog_bytes_min, plan.now_ms));
+  return builder.manifest().start;
+}
+
 ObjectResult<UpdateResult> run_update(const BucketPlace& place, const UpdatePlan& plan, const UploadId& upload,
                                       const ObjectUploader& upload_object, const std::function<bool()>& has_time) {
   const RemotePartition& before = plan.before;
   if (plan.looks_first) {
-    TRY(std::vector<UploadId> suspects, look_for_suspects(place, manifests_folder(place.folder), before.manifest));
+    TRY(std::vector<UploadId> suspects, look_for_suspects(place, before.manifest));
     if (!suspects.empty()) return UpdateResult{std::move(suspects)};
   }
   TRY(Manifest previous, previous_manifest(place, plan));
@@ -147,14 +185,16 @@ ObjectResult<UpdateResult> run_update(const BucketPlace& place, const UpdatePlan
   ManifestBuilder builder(place.store, place.folder, std::move(previous), upload);
   TRY_DO(builder.raise_start(before.start));
   RemoteUpdate update{.predecessor = before.manifest};
-  TRY_DO(add_uploaded_objects(place, plan, builder, upload_object, has_time, update));
-  if (!skips_records && !has_gap(before)) {
+  UploadAttempt attempt(place, upload);
+  ObjectResult<> done = add_uploaded_objects(attempt, plan, builder, upload_object, has_time, update);
+  if (done.has_value() && !skips_records && !has_gap(before)) {
     const std::int64_t local_bytes = std::max<std::int64_t>(plan.backlog_bytes_min - update.uploaded_bytes, 0);
-    TRY_DO(builder.expire(plan.retention, local_bytes, plan.now_ms));
+    done = builder.expire(plan.retention, local_bytes, plan.now_ms);
   }
   protocol::check(builder.manifest().start >= before.start, "a manifest does not bring back deleted records");
   protocol::check(builder.manifest().end >= before.end, "a manifest reaches the committed remote end");
-  TRY_DO(builder.store());
+  if (done.has_value()) done = builder.store();
+  if (done.has_error()) return attempt.abandon(done.error());
   update.next = state_of_manifest(before.index, builder.manifest());
   if (skips_records && update.uploaded_objects > 0) update.next.gap_end = plan.begin;
   return UpdateResult{{}, std::move(update), std::make_shared<const Manifest>(builder.manifest())};
@@ -184,6 +224,7 @@ ObjectResult<SweepResult> run_sweep(const BucketPlace& place, const RemotePartit
   };
   TRY_DO(for_each_listed_page(place.store, place.folder, classify));
   result.suspects = find_suspects(manifests, state.manifest, place.writers);
+  if (result.suspects.empty()) result.suspects = find_running_predecessor(place, manifests);
   if (!result.suspects.empty()) return result;
   TRY_DO(add_abandoned(place, state, std::move(retained), garbage));
   std::vector<std::string> keys;
@@ -199,7 +240,7 @@ ObjectResult<SweepResult> run_sweep(const BucketPlace& place, const RemotePartit
 
 ObjectResult<SweepResult> run_purge(const BucketPlace& place, std::int64_t sequence_max) {
   SweepResult result;
-  TRY(result.suspects, look_for_suspects(place, place.folder, {.sequence = sequence_max}));
+  TRY(result.suspects, look_in_folder(place, place.folder, {.sequence = sequence_max}));
   if (!result.suspects.empty()) return result;
   const auto remove_all = [&](const std::vector<ListedObject>& objects) -> ObjectResult<> {
     std::vector<std::string> keys;

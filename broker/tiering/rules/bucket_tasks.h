@@ -21,7 +21,11 @@ struct BucketPlace {
   RemoteWriters writers;
   /// If set, it judges a manifest that follows the committed one, and could be the leftover of a crash.
   std::function<ObjectResult<bool>(const UploadId&)> has_records_of_another_log = {};
+  UploadId first_commit = {};  // see TieringMachine::first_commit()
 };
+
+/// Lists the partition's manifests, and returns those that another cluster may have written.
+ObjectResult<std::vector<UploadId>> look_for_suspects(const BucketPlace& place, const UploadId& committed);
 
 struct StoredObject {
   ObjectSummary summary;
@@ -34,6 +38,24 @@ using ObjectUploader =
     std::function<ObjectResult<StoredObject>(storage::Offset begin, const std::vector<SpanningTransaction>& open,
                                              const std::function<std::string(const ObjectSummary&)>& key_of)>;
 
+/// The objects of one attempt. If it fails, no sweep may delete them until a later attempt is committed, and meanwhile
+/// they would fill the bucket.
+class UploadAttempt {
+ public:
+  /// The place must outlive this object.
+  UploadAttempt(const BucketPlace& place, const UploadId& upload) : place_(place), upload_(upload) {}
+
+  ObjectResult<StoredObject> store(const ObjectUploader& upload_object, storage::Offset begin,
+                                   const std::vector<SpanningTransaction>& open);
+  /// Tries to delete the manifest and the objects, and returns `error`.
+  ObjectError abandon(ObjectError error);
+
+ private:
+  const BucketPlace& place_;
+  const UploadId upload_;
+  std::vector<std::string> keys_;
+};
+
 struct UpdateResult {
   std::vector<UploadId> suspects = {};
   RemoteUpdate update = {};
@@ -41,9 +63,12 @@ struct UpdateResult {
 };
 
 /// Stores the objects, and then the manifest. After each object it asks `has_time` whether to go on. If an object
-/// other than the first cannot be read from the log, the update ends before it.
+/// other than the first cannot be read from the log or stored, the update ends before it.
 ObjectResult<UpdateResult> run_update(const BucketPlace& place, const UpdatePlan& plan, const UploadId& upload,
                                       const ObjectUploader& upload_object, const std::function<bool()>& has_time);
+
+/// The log start after retention. It only reads.
+ObjectResult<storage::Offset> run_expiry(const BucketPlace& place, const UpdatePlan& plan);
 
 struct SweepResult {
   std::vector<UploadId> suspects = {};

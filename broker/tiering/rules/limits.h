@@ -21,4 +21,7 @@ inline constexpr std::int64_t kSweepPauseMsPerObject = 10;
 /// Bounds the memory of a sweep to about 400 MiB, which is reached at 256 TiB in one partition.
 inline constexpr std::size_t kSweptObjectsMax = std::size_t{4} << 20;
 
+/// A nearly full disk starts an upload only of this many bytes. Fewer would cost requests, and free next to nothing.
+inline constexpr std::int64_t kEarlyUploadBytesMin = std::int64_t{256} << 10;
+
 }  // namespace braid::broker

@@ -10,6 +10,7 @@
 #include "broker/partition/remote/commit_rules.h"
 #include "broker/runtime/backoff.h"
 #include "broker/tiering/manifest/manifest_builder.h"
+#include "broker/tiering/manifest/recovery.h"
 #include "broker/tiering/rules/backlog.h"
 
 namespace braid::broker {
@@ -25,6 +26,9 @@ struct TieringFacts {
   std::int64_t appended_bytes = 0;
   bool disk_is_nearly_full = false;
   std::int64_t now_ms = 0;
+  bool disk_is_full = false;          // it refuses records
+  storage::Offset expiring_end = {};  // local retention waits to delete the records below it
+  storage::Offset approved_end = {};  // and may do so below this one
 
   /// Where the next upload begins.
   storage::Offset upload_begin() const { return std::max(remote.end, local_start); }
@@ -39,29 +43,62 @@ struct UpdatePlan {
   RetentionLimits retention = {};
   std::int64_t backlog_bytes_min = 0;  // from `begin` on
   std::int64_t now_ms = 0;
-  bool looks_first = false;       // for another cluster's manifests
-  ManifestPointer manifest = {};  // that of `before`, if it is in memory
+  bool looks_first = false;            // for another cluster's manifests
+  ManifestPointer manifest = {};       // that of `before`, if it is in memory
+  std::optional<OffsetGap> lost = {};  // set for a repair, whose range is what the local log has of the remote one
 };
 
-/// Decides, for one partition in one leader epoch, when to upload, to expire and to delete. It has one task at a time,
-/// and no I/O or clock: the caller runs each task and reports how it ended.
+/// Reads back the objects that overlap [begin, end).
+struct CheckPlan {
+  RemotePartition state = {};
+  storage::Offset begin = {};
+  storage::Offset end = {};
+  storage::Offset verified_end = {};  // of the objects below it, only the indexes are read
+  bool is_complete = false;           // it is for check_all(), and not for local retention
+};
+
+struct CheckResult {
+  storage::Offset readable_end = {};   // from the plan's begin on
+  std::optional<OffsetGap> lost = {};  // covers the missing and damaged objects; empty if only the manifest is lost
+  std::string loss = {};               // the first error
+};
+
+/// Decides, for one partition in one leader epoch, when to upload, to check, to expire and to delete. It has one task
+/// at a time, and no I/O or clock: the caller runs each task and reports how it ended.
 ///
-///     idle -> updating -> committing -> idle        idle -> sweeping -> committing -> idle
+///     idle -> working -> committing -> idle        A check and a failed task have no commit.
 class TieringMachine {
  public:
-  enum class Task : std::uint8_t { kNone, kUpdate, kSweep };
+  enum class Task : std::uint8_t {
+    kNone,
+    kSweep,   // deletes objects
+    kCheck,   // reads objects back
+    kRepair,  // uploads again what a check has found lost
+    kUpdate,  // stores new objects and a manifest
+    kExpire,  // raises the log start without a write to the bucket, after an update has failed
+  };
   using LocalSpans = std::function<std::vector<storage::Span>()>;
 
-  explicit TieringMachine(Backoff backoff) : backoff_(backoff) {}
+  explicit TieringMachine(Backoff backoff) : updates_{backoff}, sweeps_{backoff}, checks_{backoff} {}
 
   /// Follows the partition, and returns the task that is due. It calls `spans` only when it has lost count of the
   /// bytes.
   Task observe(const TieringFacts& facts, const LocalSpans& spans);
+  /// Has the manifest checked, and all objects whose records are still local.
+  void check_all() { unchecked_from_ = verified_end_ = storage::Offset{0}; }
+
   /// These begin the task that observe() has just returned.
   UpdatePlan begin_update(const TieringFacts& facts);
-  void begin_sweep();
+  UpdatePlan begin_repair(const TieringFacts& facts);
+  UpdatePlan begin_expiry(const TieringFacts& facts);
+  CheckPlan begin_check(const TieringFacts& facts);
+  /// Returns the state for run_sweep().
+  RemotePartition begin_sweep(const TieringFacts& facts);
 
+  /// Ends an update or a repair.
   void updated(RemoteUpdate update, ManifestPointer manifest);
+  void expired(storage::Offset start);
+  void checked(const CheckPlan& plan, const CheckResult& result);
   void swept(const SweptRange& range, std::size_t listed_objects, std::int64_t now_ms);
   void failed(std::int64_t now_ms);
 
@@ -74,26 +111,44 @@ class TieringMachine {
 
   bool is_uploading() const { return stage_ == Stage::kWorking && task_ == Task::kUpdate && has_range_; }
   /// Whether it has no task, and does not wait to repeat a failed one.
-  bool is_at_rest(std::int64_t now_ms) const {
-    return stage_ == Stage::kIdle && now_ms >= retry_at_ms_ && !has_failed_sweep_;
-  }
-  bool has_failed_sweep() const { return has_failed_sweep_; }
+  bool is_at_rest() const { return stage_ == Stage::kIdle && !has_failed_update() && !has_failed_deletion(); }
+  bool has_failed_update() const { return updates_.has_failed; }
+  bool has_failed_deletion() const { return sweeps_.has_failed || checks_.has_failed; }
   const Backlog& backlog() const { return backlog_; }
+  /// The first manifest that this leader has committed, or an empty id.
+  const UploadId& first_commit() const { return first_commit_; }
 
  private:
   enum class Stage : std::uint8_t { kIdle, kWorking, kCommitting };
 
+  /// Each kind of task has its own pause after a failure, so that none can starve another.
+  struct Retries {
+    Backoff backoff;
+    std::int64_t at_ms = 0;
+    bool has_failed = false;
+
+    /// Whether to run the task now. A failure is forgotten once the task is no longer needed.
+    bool admit(bool is_needed, std::int64_t now_ms);
+    void succeeded();
+  };
+
   bool upload_is_due(const TieringFacts& facts) const;
-  bool start_is_due(const TieringFacts& facts) const;
+  bool has_expired_objects(const TieringFacts& facts) const;
+  void begin(Task task);
+  UpdatePlan plan_for(const TieringFacts& facts) const;
 
   Stage stage_ = Stage::kIdle;
   Backlog backlog_;
-  Backoff backoff_;
-  std::int64_t retry_at_ms_ = 0;
-  std::int64_t sweep_at_ms_ = 0;
+  Retries updates_;
+  Retries sweeps_;
+  Retries checks_;  // and repairs
   bool has_looked_ = false;
-  bool has_failed_sweep_ = false;
+  bool may_expire_ = false;   // once after each failed update
   ManifestPointer manifest_;  // the last one that this leader stored
+  UploadId first_commit_;
+  storage::Offset verified_end_;
+  std::optional<storage::Offset> unchecked_from_;  // during check_all()
+  std::optional<OffsetGap> lost_;
 
   // -- the current task
   Task task_ = Task::kNone;
@@ -104,6 +159,7 @@ class TieringMachine {
   bool continues_upload_ = false;  // the last one ended before its range did
   RemoteUpdate update_;
   SweptRange swept_;
+  storage::Offset expired_end_;
 };
 
 }  // namespace braid::broker

@@ -10,6 +10,7 @@
 #include "broker/replication/protocol/recovery_rules.h"
 #include "broker/testing/memory_object_store.h"
 #include "broker/tiering/rules/bucket_tasks.h"
+#include "broker/tiering/rules/limits.h"
 
 namespace braid::broker::tiering_machine_test {
 namespace {
@@ -41,7 +42,8 @@ TEST(TieringMachine, AnUploadIsDueByBytesTimeLocalRetentionOrAFullDisk) {
       {"lag in bytes", {.copy_lag_ms = 80, .copy_lag_bytes = 500, .upload_bytes = 100, .upload_ms = 50}, 500, 0, true},
       {"local time", {.local_retention_ms = 9, .upload_bytes = 100, .upload_ms = 50}, 1, 9, true},
       {"local bytes", {.local_retention_bytes = 9, .upload_bytes = 100, .upload_ms = 50}, 9, 0, true},
-      {"full disk", {.copy_lag_ms = 80, .upload_bytes = 100, .upload_ms = 50}, 1, 0, true, true},
+      {"full disk", {.copy_lag_ms = 80, .upload_bytes = 100, .upload_ms = 50}, kEarlyUploadBytesMin, 0, true, true},
+      {"too little to free space", {.copy_lag_ms = 80, .upload_bytes = 100, .upload_ms = 50}, 60'000, 0, false, true},
       {"disabled", {.upload_bytes = 1, .copy_disabled = true}, 500, 500, false, true}};
   const RemotePartition remote;
   for (const Case& each : cases) {
@@ -127,10 +129,10 @@ TEST(TieringRules, AManifestIsSuspectIfThisClusterCannotHaveWrittenIt) {
   writers.put(std::make_shared<const RemoteWriter>(RemoteWriter{.id = 10, .retired_ms = 500}));
   writers.put(std::make_shared<const RemoteWriter>(RemoteWriter{.id = 11, .trust = RemoteWriter::Trust::kAdopted}));
   const UploadId committed{.sequence = 5, .writer = 99};
-  const std::vector<UploadId> suspect = {
-      {.sequence = 3, .writer = 12}, {.sequence = 7, .writer = 10}, {.sequence = 4, .writer = 10, .time_ms = 501}};
+  const std::vector<UploadId> suspect = {{.sequence = 3, .writer = 12}, {.sequence = 7, .writer = 10}};
   const std::vector<UploadId> explained = {committed,
                                            {.sequence = 6, .writer = 10, .time_ms = 500},
+                                           {.sequence = 4, .writer = 10, .time_ms = 60'500},  // its clock was ahead
                                            {.sequence = 50, .writer = 11},
                                            {.sequence = 1, .writer = kRestoreWriter}};
   EXPECT_EQ(find_suspects(suspect, committed, writers), suspect);
@@ -193,6 +195,29 @@ TEST_F(TieringTasks, AGapDoesNotStopUploadsButStopsDeletionsUntilTheStartPassesI
   state = with_start(state, Offset{15});
   EXPECT_FALSE(has_gap(state));
   EXPECT_EQ(task(), Task::kUpdate);
+}
+
+TEST_F(TieringTasks, AnEarlierProcessThatContinuesThisLeadersCommitsIsAnotherCluster) {
+  RemoteWriters writers;
+  writers.put(std::make_shared<const RemoteWriter>(RemoteWriter{.id = 10, .broker = 1, .retired_ms = 500}));
+  writers.put(std::make_shared<const RemoteWriter>(RemoteWriter{.id = 11, .broker = 1}));
+  const BucketPlace copy{store, "f/", writers, {}, {.sequence = 3, .writer = 11}};
+  const RemotePartition state{.manifest = {.sequence = 9, .writer = 11}};
+  for (const std::int64_t sequence : {3, 4}) {
+    store.bucket().set(manifest_key("f/", {.sequence = sequence, .writer = 10}), {});
+    EXPECT_EQ(run_sweep(copy, state)->suspects.empty(), sequence == 3);
+  }
+}
+
+TEST_F(TieringTasks, RecoveryPrefersTheLaterOfOverlappingUploads) {
+  RemotePartition state = *with_update({}, upload({}, 0, 10));
+  upload(state, 10, 25);
+  state = *with_update(state, upload(state, 10, 20));
+  upload(state, 20, 30);
+  const auto found = find_objects(store, "f/", [](const ObjectName&) { return true; });
+  std::string ends;
+  for (const FoundObject& each : *found) ends += std::to_string(each.name.end.value) + " ";
+  EXPECT_EQ(ends, "10 20 30 ");
 }
 
 }  // namespace

@@ -16,6 +16,8 @@
 #include "broker/share/state/share_coordinator.h"
 #include "broker/tiering/manifest/object_keys.h"
 #include "broker/tiering/service/limits.h"
+#include "broker/tiering/service/log_ends.h"
+#include "broker/tiering/service/rollback_detection.h"
 
 namespace braid::broker {
 namespace {
@@ -26,6 +28,18 @@ bool saves_topics(const MetadataImage& image) {
 
 bool is_in_catalog(const MetadataImage& image, const TopicImage& topic) {
   return image.stored_topic(topic).settings->tiering != nullptr;
+}
+
+bool saves_extended_catalog(const MetadataImage& image) {
+  return all_brokers_support(image, FeatureLevel::kRelocation);
+}
+
+void add_untiered_topics(const MetadataImage& image, SavedTopics& saved) {
+  for (const auto& topic : image.by_name) {
+    if (is_in_catalog(image, *topic) || is_internal_topic(topic->name)) continue;
+    ++saved.untiered_count;
+    if (saved.untiered.size() < kUntieredNamesMax) saved.untiered.push_back(topic->name);
+  }
 }
 
 SavedTopics topics_to_save(const MetadataImage& image, const MetadataState& state) {
@@ -81,26 +95,6 @@ std::int64_t offsets_save_interval_ms(const MetadataImage& image) {
   return interval_ms;
 }
 
-/// Whether a catalog has a topic or partition that the metadata has never heard of. This happens if the broker runs on
-/// a backup of its data directory, and replacing the catalog would make their objects unreachable.
-ObjectResult<bool> has_unknown_partitions(ObjectStore& store, const CatalogFile& file, const MetadataImage& image) {
-  const ObjectResult<SavedTopics> saved = load_saved_topics(store, file.key);
-  if (saved.has_error() && saved.error().cause == ObjectErrorCause::kDamaged) return false;
-  if (saved.has_error()) return saved.error();
-  for (const SavedTopic& each : saved->topics) {
-    if (each.generation.unset() || image.tiering->ended.find(each.generation) != nullptr) continue;
-    const TopicImage* const topic = image.find(each.id);
-    const RemoteTopic* const remote = topic != nullptr ? topic->settings->remote.get() : nullptr;
-    if (remote != nullptr && remote->generation == each.generation) {
-      if (topic->partition_count < each.partition_count) return true;
-      continue;
-    }
-    TRY(const ObjectPage page, store.list({.prefix = generation_folder(saved->cluster_id, each.id, each.generation)}));
-    if (!page.objects.empty()) return true;
-  }
-  return false;
-}
-
 /// The files that a round may replace, unless another writer's work would be lost.
 struct CatalogSurvey {
   std::vector<CatalogFile> listed = {};
@@ -108,14 +102,16 @@ struct CatalogSurvey {
 };
 
 ObjectResult<CatalogSurvey> survey_catalog(ObjectStore& store, const std::string& folder, const MetadataImage& image,
-                                           const CatalogSection& first) {
+                                           WriterId writer, bool replaces_topics) {
   CatalogSurvey survey;
   TRY(survey.listed, list_catalog(store, folder));
   survey.suspects = find_catalog_suspects(survey.listed, image.tiering->writers);
-  const auto topics = std::ranges::find(survey.listed, kTopicsSection, &CatalogFile::section);
-  if (first.section != kTopicsSection || topics == survey.listed.end() || topics->upload.writer == first.upload.writer)
-    return survey;
-  TRY(const bool is_ahead, has_unknown_partitions(store, *topics, image));
+  const CatalogFile* const topics = find_catalog_file(survey.listed, kTopicsSection);
+  if (!replaces_topics || topics == nullptr || topics->upload.writer == writer) return survey;
+  const ObjectResult<SavedTopics> saved = load_saved_topics(store, topics->key);
+  if (saved.has_error() && saved.error().cause == ObjectErrorCause::kDamaged) return survey;
+  if (saved.has_error()) return saved.error();
+  TRY(const bool is_ahead, has_unknown_partitions(store, *saved, image));
   if (is_ahead && survey.suspects.empty()) survey.suspects = accuse_writer(topics->upload, image.tiering->writers);
   return survey;
 }
@@ -130,7 +126,8 @@ void CatalogSaver::start() { spawn(context_.lane.loop(), run()); }
 
 void CatalogSaver::metadata_changed(const MetadataChange& change) {
   const bool has_other_store = change.before.tiering->store != change.after.tiering->store;
-  const bool has_other_duty = saves_topics(change.before) != saves_topics(change.after);
+  const bool has_other_duty = saves_topics(change.before) != saves_topics(change.after) ||
+                              saves_extended_catalog(change.before) != saves_extended_catalog(change.after);
   if (has_other_store || has_other_duty) saved_.clear();
   if (has_other_store || has_other_duty || !change.topics.empty() || change.before.broker != change.after.broker)
     topics_may_differ_ = true;
@@ -160,23 +157,58 @@ boost::asio::awaitable<bool> CatalogSaver::save_changes() {
   const std::chrono::milliseconds interval{std::max(offsets_interval_ms_, context_.config().task_interval_ms)};
   const bool are_offsets_due = now - interval >= offsets_saved_at_;
   const bool are_topics_due = std::exchange(topics_may_differ_, false) && saves_topics(*context_.metadata.image());
-  if (!are_offsets_due && !are_topics_due) co_return true;
+  const MetadataVersion version = metadata_version(context_.metadata);
   const auto image = co_await context_.durable_image();
   if (image == nullptr) co_return false;
   Round round;
-  if (are_topics_due)
-    add_section(kTopicsSection, 0, encode_saved_topics(topics_to_save(*image, context_.metadata.state())), round);
+  if (are_topics_due) add_topics(*image, version, round);
   if (are_offsets_due) co_await add_offsets(*image, round);
+  if (saves_extended_catalog(*image)) co_await add_checkpoints(*image, round);
   bool is_stored = true;
   if (!round.sections.empty()) is_stored = co_await store_round(*image, round);
   if (!is_stored) {
     // A failed request may have taken effect, so the content that was saved before is no longer certain to be there.
-    for (const CatalogSection& each : round.sections) saved_.erase(each.section);
+    for (const auto& each : round.fingerprints) saved_.erase(each.first);
     topics_may_differ_ = true;
     co_return false;
   }
+  checkpoints_.stored();
   if (are_offsets_due && round.is_complete) offsets_saved_at_ = now;
   co_return round.is_complete;
+}
+
+void CatalogSaver::add_topics(const MetadataImage& image, MetadataVersion version, Round& round) const {
+  SavedTopics saved = topics_to_save(image, context_.metadata.state());
+  if (saves_extended_catalog(image)) add_untiered_topics(image, saved);
+  if (!add_section(kTopicsSection, 0, encode_saved_topics(saved), round) || !saves_extended_catalog(image)) return;
+  saved.version = version;  // a new version alone is no reason to save
+  round.sections.back().content = encode_saved_topics(saved);
+  CatalogSection copy = round.sections.back();
+  copy.is_checkpoint = true;
+  round.sections.insert(round.sections.begin(), std::move(copy));
+}
+
+boost::asio::awaitable<void> CatalogSaver::add_checkpoints(const MetadataImage& image, Round& round) {
+  const auto has_other_owner = [this](const CatalogSection& each) {
+    const std::shared_ptr<CoordinatorLog> led = logs_[each.section].lock();
+    return led == nullptr || led->has_resigned() || led->epoch() != each.upload.leader_epoch.value;
+  };
+  checkpoints_.erase_if(has_other_owner);
+  for (const CatalogSection& each : round.sections)
+    if (each.section != kTopicsSection) checkpoints_.add(each);
+  if (checkpoints_.needs_log_ends() && context_.lane.clock().now() >= log_ends_at_) {
+    std::optional<std::vector<LogEnd>> ends = co_await load_log_ends(context_, peers_);
+    if (ends) {
+      checkpoints_.set_log_ends(*std::move(ends));
+    } else {
+      log_ends_at_ = context_.lane.clock().now() + std::chrono::milliseconds(context_.config().task_interval_ms);
+    }
+    checkpoints_.erase_if(has_other_owner);
+  }
+  for (CatalogSection& each : checkpoints_.take_due([&image](const LogEnd& end) { return is_uploaded(image, end); })) {
+    round.logs.push_back(logs_[each.section].lock());
+    round.sections.insert(round.sections.begin(), std::move(each));
+  }
 }
 
 boost::asio::awaitable<void> CatalogSaver::add_offsets(const MetadataImage& image, Round& round) {
@@ -206,15 +238,19 @@ boost::asio::awaitable<void> CatalogSaver::add_groups(std::shared_ptr<Coordinato
   const protocol::ErrorCode committed = co_await led->committed_by(groups_.deadline());
   if (committed == protocol::ErrorCode::kNone) {
     round.logs.push_back(led);
+    logs_[section] = led;
   } else {
     round.sections.pop_back();
+    round.fingerprints.erase(section);
     round.is_complete = false;
   }
 }
 
 bool CatalogSaver::add_section(std::int32_t section, std::int32_t epoch, protocol::Bytes content, Round& round) const {
   const auto known = saved_.find(section);
-  if (known != saved_.end() && known->second == Fingerprint(epoch, hash_of_section(content))) return false;
+  const Fingerprint fingerprint(epoch, hash_of_section(content));
+  if (known != saved_.end() && known->second == fingerprint) return false;
+  round.fingerprints[section] = fingerprint;
   const UploadId upload{0, storage::LeaderEpoch{epoch}, context_.writer, random_tiering_number(), context_.wall_ms()};
   round.sections.push_back({section, upload, std::move(content)});
   return true;
@@ -226,12 +262,14 @@ boost::asio::awaitable<bool> CatalogSaver::store_round(const MetadataImage& imag
     const auto latest = context_.metadata.image();
     return latest->tiering->store == image.tiering->store && check_.allows_changes(*latest) &&
            saves_topics(*latest) == saves_topics(image) &&
+           saves_extended_catalog(*latest) == saves_extended_catalog(image) &&
            std::ranges::none_of(round.logs, &CoordinatorLog::has_resigned);
   };
   TaskControl control;
   ObjectResult<CatalogSurvey> survey;
   const TieringContext::Work look = [&] {
-    survey = survey_catalog(*context_.store, folder, image, round.sections.front());
+    survey =
+        survey_catalog(*context_.store, folder, image, context_.writer, round.fingerprints.contains(kTopicsSection));
   };
   co_await context_.run(control, look);
   ObjectResult<> stored;
@@ -250,26 +288,19 @@ boost::asio::awaitable<bool> CatalogSaver::store_round(const MetadataImage& imag
     co_return false;
   }
   context_.health.succeeded(StoreActivity::kCatalog);
-  for (const CatalogSection& each : round.sections)
-    saved_[each.section] = {each.upload.leader_epoch.value, hash_of_section(each.content)};
+  if (saved_.contains(kTopicsSection) && find_catalog_file(survey->listed, kTopicsSection) == nullptr) {
+    saved_.clear();  // the bucket has lost the catalog
+    topics_may_differ_ = true;
+  }
+  for (const auto& [section, fingerprint] : round.fingerprints) saved_[section] = fingerprint;
   co_return is_still_owned();
 }
 
-/// Suspects are confirmed for a generation. Until a topic has one, the catalog is left as it is.
 boost::asio::awaitable<void> CatalogSaver::report_suspects(std::vector<UploadId> suspects) {
-  const auto image = context_.metadata.image();
-  for (const auto& topic : image->tiered) {
-    if (topic->settings->remote == nullptr) continue;
-    const EndedGeneration where{topic->id, topic->settings->remote->generation};
-    const std::function<void(TieringDecision&)> decide = [&](TieringDecision& decision) {
-      decision.confirm_suspects(where, kTopicsSection, suspects);
-    };
-    static_cast<void>(co_await context_.commit(decide));  // the next round finds them again
-    co_return;
-  }
-  context_.health.failed(
-      StoreActivity::kCatalog,
-      {ObjectErrorCause::kRejected, {}, "the catalog is newer than the metadata; run `braid remote adopt`"});
+  const std::function<void(TieringDecision&)> decide = [&](TieringDecision& decision) {
+    decision.confirm_suspects(suspects);
+  };
+  static_cast<void>(co_await context_.commit(decide));  // the next round finds them again
 }
 
 }  // namespace braid::broker

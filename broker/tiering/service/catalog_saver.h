@@ -11,12 +11,14 @@
 
 #include "broker/runtime/trigger.h"
 #include "broker/tiering/catalog/catalog.h"
+#include "broker/tiering/service/offset_checkpoints.h"
 #include "broker/tiering/service/store_check.h"
 
 namespace braid::broker {
 
 class CoordinatorLog;
 class GroupCoordinator;
+class Peers;
 class ShareCoordinator;
 
 /// Keeps this broker's sections of the catalog current: the topics if it is the controller or a single broker, and the
@@ -25,8 +27,9 @@ class ShareCoordinator;
 class CatalogSaver {
  public:
   /// The arguments must outlive this object.
-  CatalogSaver(TieringContext& context, const StoreCheck& check, GroupCoordinator& groups, ShareCoordinator& shares)
-      : context_(context), check_(check), groups_(groups), shares_(shares), work_(context.lane.loop()) {}
+  CatalogSaver(TieringContext& context, const StoreCheck& check, GroupCoordinator& groups, ShareCoordinator& shares,
+               Peers& peers)
+      : context_(context), check_(check), groups_(groups), shares_(shares), peers_(peers), work_(context.lane.loop()) {}
 
   void start();
   void metadata_changed(const MetadataChange& change);
@@ -38,11 +41,14 @@ class CatalogSaver {
     std::vector<CatalogSection> sections = {};
     std::vector<std::shared_ptr<CoordinatorLog>> logs = {};  // of those sections
     bool is_complete = true;
+    std::map<std::int32_t, Fingerprint> fingerprints = {};
   };
 
   boost::asio::awaitable<void> run();
   /// Returns false after a failure.
   boost::asio::awaitable<bool> save_changes();
+  void add_topics(const MetadataImage& image, MetadataVersion version, Round& round) const;
+  boost::asio::awaitable<void> add_checkpoints(const MetadataImage& image, Round& round);
   boost::asio::awaitable<void> add_offsets(const MetadataImage& image, Round& round);
   boost::asio::awaitable<void> add_groups(std::shared_ptr<CoordinatorLog> led, std::int32_t section,
                                           std::function<std::vector<SavedGroup>()> list, Round& round);
@@ -55,7 +61,11 @@ class CatalogSaver {
   const StoreCheck& check_;
   GroupCoordinator& groups_;
   ShareCoordinator& shares_;
+  Peers& peers_;
   Trigger work_;
+  OffsetCheckpoints checkpoints_;
+  std::map<std::int32_t, std::weak_ptr<CoordinatorLog>> logs_;  // of the sections in checkpoints_
+  protocol::Instant log_ends_at_;                               // the next attempt after a failure
   std::map<std::int32_t, Fingerprint> saved_;
   bool topics_may_differ_ = true;
   std::int64_t offsets_interval_ms_ = 0;

@@ -26,4 +26,13 @@ inline constexpr std::size_t kGenerationsPerPurgeCommit = 64;
 /// Reports of suspect manifests and of late objects that wait for a commit. Further ones are dropped.
 inline constexpr std::size_t kTieringReportsMax = 4096;
 
+/// An upload is given up after this many transient errors of one request, if the store serves other requests.
+inline constexpr int kUploadRequestAttempts = 3;
+/// The checkpoints of one section that wait for uploads. A further one replaces the newest.
+inline constexpr std::size_t kWaitingCheckpointsMax = 12;
+/// How long another broker may take to report the ends of its partitions.
+inline constexpr std::int64_t kLogEndsTimeoutMs = 5000;
+/// The catalog names this many topics that are not tiered, and counts the rest.
+inline constexpr std::size_t kUntieredNamesMax = 10'000;
+
 }  // namespace braid::broker

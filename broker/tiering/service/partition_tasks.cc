@@ -11,6 +11,7 @@
 #include "broker/tiering/format/object_writer.h"
 #include "broker/tiering/rules/bucket_tasks.h"
 #include "broker/tiering/rules/limits.h"
+#include "broker/tiering/rules/repair_tasks.h"
 #include "broker/tiering/service/log_comparison.h"
 #include "protocol/base/check.h"
 #include "storage/errors.h"
@@ -93,6 +94,11 @@ ObjectResult<bool> is_from_another_log(const LogUploader& uploader, const std::s
   if (upload.writer == uploader.context.writer) return false;
   const ManifestLoader load = caching_manifest_loader(uploader.store);
   TRY(const ManifestTree tree, open_manifest_tree(folder, upload, load));
+  for (const SpanningTransaction& open : tree.root->spanning) {
+    if (open.is_committed &&
+        std::ranges::count(uploader.content.aborted, open.first, &storage::AbortedTransaction::first) > 0)
+      return true;
+  }
   const storage::Offset last{tree.root->end.value - 1};
   if (last < std::max(begin, tree.root->start)) return false;
   const protocol::Result<storage::ReadBatches> local = uploader.read({last, tree.root->end, 1});
@@ -127,9 +133,11 @@ boost::asio::awaitable<bool> sync_for_upload(LaneServices& lane, const Partition
 
 void note_task_failure(TieringContext& context, TieredPartition& tiered, const ObjectError& error, bool is_update) {
   tiered.machine.failed(context.now_ms());
-  if (tiered.partition == nullptr || is_store_error(error) || error.cause == ObjectErrorCause::kCancelled) return;
+  if (tiered.partition == nullptr || error.cause == ObjectErrorCause::kCancelled) return;
+  // The TaskStore has reported the errors of the store. One that ends an update concerns this partition too.
+  if (is_store_error(error) && !is_update) return;
   for (RemoteWriteCounters* const counters : {&context.counters, tiered.counters.get()})
-    ++(is_update ? counters->copy_errors : counters->delete_errors);
+    if (!is_store_error(error)) ++(is_update ? counters->copy_errors : counters->delete_errors);
   if (std::exchange(tiered.problem, error.message) == error.message) return;
   if (const auto suppressed = context.partition_error_rate.admit(context.lane.clock().now()))
     log(error.cause == ObjectErrorCause::kSource ? LogLevel::kWarning : LogLevel::kError, "tiering",
@@ -165,13 +173,19 @@ boost::asio::awaitable<void> run_update_task(TieringContext& context, std::share
   const protocol::Instant deadline = context.lane.clock().now() + std::chrono::milliseconds(kUploadDurationMsMax);
   ObjectResult<UpdateResult> result = ObjectError{ObjectErrorCause::kSource, {}, "the local log cannot be fsynced"};
   const TieringContext::Work work = [&] {
-    result = run_update(place, plan, upload, std::ref(uploader), [&] { return context.lane.clock().now() < deadline; });
+    const auto uploader_up_to = [&uploader](storage::Offset end) -> ObjectUploader {
+      uploader.content.end = end;
+      return std::ref(uploader);
+    };
+    const auto has_time = [&] { return context.lane.clock().now() < deadline; };
+    result = plan.lost ? run_repair(place, plan, upload, uploader_up_to)
+                       : run_update(place, plan, upload, std::ref(uploader), has_time);
   };
   if (is_synced) co_await context.run(channel->control, work);
   tiered->task = nullptr;
   if (result.has_error() && channel->control.is_cancelled()) co_return tiered->machine.failed(context.now_ms());
+  if (result.has_error() && !plan.lost && is_object_loss(result.error())) tiered->machine.check_all();
   if (result.has_error()) co_return note_task_failure(context, *tiered, result.error(), true);
-  tiered->problem.clear();
   tiered->suspects = std::move(result->suspects);
   if (!tiered->suspects.empty()) co_return tiered->machine.failed(context.now_ms());
   tiered->machine.updated(std::move(result->update), std::move(result->manifest));
@@ -181,7 +195,8 @@ boost::asio::awaitable<void> run_sweep_task(TieringContext& context, std::shared
                                             RemotePartition state, std::string folder) {
   TaskControl control;
   TaskStore store = context.task_store(control, StoreActivity::kDelete, tiered->counters.get());
-  const BucketPlace place{store, std::move(folder), context.metadata.image()->tiering->writers};
+  const BucketPlace place{
+      store, std::move(folder), context.metadata.image()->tiering->writers, {}, tiered->machine.first_commit()};
   ObjectResult<SweepResult> result;
   const TieringContext::Work work = [&] { result = run_sweep(place, state); };
   tiered->task = &control;
@@ -189,10 +204,53 @@ boost::asio::awaitable<void> run_sweep_task(TieringContext& context, std::shared
   tiered->task = nullptr;
   if (result.has_error()) co_return note_task_failure(context, *tiered, result.error(), false);
   context.health.succeeded(StoreActivity::kDelete);
-  tiered->problem.clear();
   tiered->suspects = std::move(result->suspects);
   if (!tiered->suspects.empty()) co_return tiered->machine.failed(context.now_ms());
   tiered->machine.swept(result->range, result->listed_objects, context.now_ms());
+}
+
+boost::asio::awaitable<void> run_expiry_task(TieringContext& context, std::shared_ptr<TieredPartition> tiered,
+                                             UpdatePlan plan, std::string folder) {
+  TaskControl control;
+  TaskStore store = context.task_store(control, StoreActivity::kDelete, tiered->counters.get());
+  const BucketPlace place{store, std::move(folder), context.metadata.image()->tiering->writers};
+  ObjectResult<storage::Offset> result;
+  const TieringContext::Work work = [&] { result = run_expiry(place, plan); };
+  tiered->task = &control;
+  co_await context.run(control, work);
+  tiered->task = nullptr;
+  if (result.has_error()) co_return note_task_failure(context, *tiered, result.error(), false);
+  tiered->machine.expired(*result);
+}
+
+boost::asio::awaitable<void> run_check_task(TieringContext& context, std::shared_ptr<TieredPartition> tiered,
+                                            CheckPlan plan, std::string folder,
+                                            std::shared_ptr<ExpiryApprovals> approvals) {
+  TaskControl control;
+  TaskStore store = context.task_store(control, StoreActivity::kDelete, tiered->counters.get());
+  const BucketPlace place{store, std::move(folder), context.metadata.image()->tiering->writers};
+  if (!context.config().verifies_records) plan.verified_end = plan.state.end;
+  const protocol::Instant deadline = context.lane.clock().now() + std::chrono::milliseconds(kUploadDurationMsMax);
+  ObjectResult<CheckResult> result;
+  const TieringContext::Work work = [&] {
+    result = run_check(place, plan, [&] { return context.lane.clock().now() < deadline; });
+  };
+  tiered->task = &control;
+  co_await context.run(control, work);
+  tiered->task = nullptr;
+  if (result.has_error()) co_return note_task_failure(context, *tiered, result.error(), false);
+  tiered->machine.checked(plan, *result);
+  if (tiered->partition == nullptr) co_return;
+  const protocol::Instant now = context.lane.clock().now();
+  if (approvals != nullptr && result->readable_end > plan.begin)
+    approvals->approve({tiered->topic, tiered->index}, result->readable_end, now);
+  if (!result->lost || !tiered->problem.empty()) co_return;
+  if (const auto suppressed = context.loss_rate.admit(now))
+    log(LogLevel::kError, "tiering", "the bucket has lost uploaded data; the local records are kept and uploaded again",
+        {{"topic", tiered->partition->topic().name},
+         {"partition", std::to_string(tiered->index)},
+         {"error", result->loss},
+         {"suppressed", std::to_string(*suppressed)}});
 }
 
 }  // namespace braid::broker

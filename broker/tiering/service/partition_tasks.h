@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/directories/expiry_approvals.h"
 #include "broker/tiering/rules/tiering_machine.h"
 #include "broker/tiering/service/tiering_context.h"
 
@@ -36,5 +37,12 @@ boost::asio::awaitable<void> run_update_task(TieringContext& context, std::share
                                              UpdatePlan plan, std::string folder);
 boost::asio::awaitable<void> run_sweep_task(TieringContext& context, std::shared_ptr<TieredPartition> tiered,
                                             RemotePartition state, std::string folder);
+
+boost::asio::awaitable<void> run_expiry_task(TieringContext& context, std::shared_ptr<TieredPartition> tiered,
+                                             UpdatePlan plan, std::string folder);
+/// If `approvals` is not null, it approves the local deletion of what it could read.
+boost::asio::awaitable<void> run_check_task(TieringContext& context, std::shared_ptr<TieredPartition> tiered,
+                                            CheckPlan plan, std::string folder,
+                                            std::shared_ptr<ExpiryApprovals> approvals);
 
 }  // namespace braid::broker

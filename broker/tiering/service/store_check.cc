@@ -7,6 +7,7 @@
 #include "broker/logging/log.h"
 #include "broker/runtime/spawn.h"
 #include "broker/tiering/manifest/object_keys.h"
+#include "broker/tiering/service/rollback_detection.h"
 
 namespace braid::broker {
 namespace {
@@ -29,6 +30,7 @@ void log_foreign_writers(const TieringImage& tiering) {
 }  // namespace
 
 void StoreCheck::start() {
+  started_at_ = metadata_version(context_.metadata);
   log_foreign_writers(*context_.metadata.image()->tiering);
   spawn(context_.lane.loop(), probe());
   spawn(context_.lane.loop(), run());
@@ -46,7 +48,9 @@ bool StoreCheck::is_established(const MetadataImage& image) const {
 }
 
 bool StoreCheck::allows_changes(const MetadataImage& image) const {
-  return image.tiering->foreign_writers == 0 && is_established(image);
+  // The image may be from before the comparison with the bucket.
+  return image.tiering->foreign_writers == 0 && context_.metadata.image()->tiering->foreign_writers == 0 &&
+         is_established(image);
 }
 
 boost::asio::awaitable<void> StoreCheck::probe() {
@@ -86,8 +90,14 @@ boost::asio::awaitable<bool> StoreCheck::take_next_step() {
   const bool is_registered = !identity.id.unset() && image->tiering->writers.find(context_.writer) != nullptr;
   if (is_registered) {
     const bool has_marker = co_await use_marker(identity);
-    if (has_marker && identity.marked_by != 0) verified_ = identity;
-    if (!has_marker || identity.marked_by != 0) co_return has_marker;
+    if (!has_marker) co_return false;
+    if (!has_compared_) has_compared_ = co_await compare_with_bucket();
+    if (!has_compared_) co_return false;
+    context_.health.succeeded(StoreActivity::kIdentity);
+    if (identity.marked_by != 0) {
+      verified_ = identity;
+      co_return true;
+    }
   }
   const std::function<void(TieringDecision&)> decide = [&](TieringDecision& decision) {
     if (is_registered) return decision.mark_store(identity.id, context_.writer);
@@ -113,18 +123,27 @@ boost::asio::awaitable<bool> StoreCheck::use_marker(StoreIdentity identity) {
     }
   };
   co_await context_.run(control, work);
-  if (result.has_value()) {
-    context_.health.succeeded(StoreActivity::kIdentity);
-    co_return true;
-  }
+  if (result.has_value()) co_return true;
   ObjectError error = result.error();
   if (error.not_found())
     error.message = fmt::format(
         "{} is not the store that this cluster uses, because it lacks '{}'. All brokers need the same store in "
-        "remote.storage.url. If the cluster was moved to this one on purpose, run `braid remote adopt`",
+        "remote.storage.url. If the cluster was moved to this one on purpose, or it was emptied, run `braid remote "
+        "adopt`",
         context_.store->url(), key);
   context_.health.failed(StoreActivity::kIdentity, error);
   co_return false;
+}
+
+boost::asio::awaitable<bool> StoreCheck::compare_with_bucket() {
+  const ObjectResult<std::vector<UploadId>> suspects = co_await detect_rollback(context_, started_at_);
+  if (suspects.has_error()) context_.health.failed(StoreActivity::kIdentity, suspects.error());
+  if (suspects.has_error() || suspects->empty()) co_return suspects.has_value();
+  const std::function<void(TieringDecision&)> decide = [&](TieringDecision& decision) {
+    decision.confirm_suspects(*suspects);
+  };
+  const protocol::Result<void> committed = co_await context_.commit(decide);
+  co_return committed.has_value();
 }
 
 }  // namespace braid::broker

@@ -3,13 +3,15 @@
 #include <boost/asio/awaitable.hpp>
 
 #include "broker/runtime/trigger.h"
+#include "broker/tiering/catalog/catalog_format.h"
 #include "broker/tiering/service/tiering_context.h"
 
 namespace braid::broker {
 
 /// Establishes that this broker may write to and delete from its object store. It probes the store at startup. Once a
 /// topic is tiered, it also commits this process's writer id, and checks that the store is the one that the other
-/// brokers use: the first of them stores a marker, and all others must find it. Lane only.
+/// brokers use: the first of them stores a marker, and all others must find it. At last it checks
+/// that the bucket is not newer than the metadata. Lane only.
 class StoreCheck {
  public:
   /// The context must have a store, and outlive this object.
@@ -26,10 +28,13 @@ class StoreCheck {
   /// Returns false after a failure.
   boost::asio::awaitable<bool> take_next_step();
   boost::asio::awaitable<bool> use_marker(StoreIdentity identity);
+  boost::asio::awaitable<bool> compare_with_bucket();
 
   TieringContext& context_;
   Trigger work_;
   StoreIdentity verified_;
+  MetadataVersion started_at_;
+  bool has_compared_ = false;
 };
 
 }  // namespace braid::broker

@@ -1,6 +1,7 @@
 #include "broker/tiering/service/task_store.h"
 
 #include "broker/tiering/manifest/object_keys.h"
+#include "broker/tiering/service/limits.h"
 
 namespace braid::broker {
 namespace {
@@ -30,12 +31,16 @@ bool TaskStore::on_error(const ObjectError& error) {
   const bool is_upload = activity_ == StoreActivity::kUpload;
   count(is_upload ? &RemoteWriteCounters::copy_errors : &RemoteWriteCounters::delete_errors);
   parts_.health.failed(activity_, error);
-  return is_upload;
+  if (!is_upload) return false;
+  if (error.transient() && ++failures_ % kUploadRequestAttempts != 0) return true;
+  const ObjectResult<ObjectPart> other = parts_.store.get(parts_.absent_key, {0, 1});
+  return other.has_error() && !other.error().not_found();
 }
 
 ObjectResult<> TaskStore::put(const std::string& key, ObjectSource& source) {
   TRY_DO(RetryingStore::put(key, source));
   if (is_records_object_key(key)) count(&RemoteWriteCounters::copy_bytes, source.size_bytes());
+  failures_ = 0;
   parts_.health.succeeded(activity_);
   return {};
 }

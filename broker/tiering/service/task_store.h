@@ -10,7 +10,8 @@
 namespace braid::broker {
 
 /// The object store as one task sees it. It counts requests and reports errors. The calls of an upload are repeated,
-/// under the same key, for as long as the store fails and the task is not cancelled. One thread at a time.
+/// under the same key, during an outage of the store. A call that the store refuses while it serves others fails,
+/// which frees the thread for other partitions. One thread at a time.
 class TaskStore final : public RetryingStore {
  public:
   /// All of it must outlive the TaskStore.
@@ -20,10 +21,13 @@ class TaskStore final : public RetryingStore {
     TaskControl& control;
     RemoteWriteCounters& broker_counters;
     RemoteWriteCounters* topic_counters = nullptr;
+    std::string absent_key = {};  // a read of it shows whether the store is up
   };
 
-  TaskStore(const Parts& parts, StoreActivity activity, Backoff backoff)
-      : RetryingStore(parts.store, parts.control, backoff, std::nullopt), parts_(parts), activity_(activity) {}
+  TaskStore(Parts parts, StoreActivity activity, Backoff backoff)
+      : RetryingStore(parts.store, parts.control, backoff, std::nullopt),
+        parts_(std::move(parts)),
+        activity_(activity) {}
 
   ObjectResult<> put(const std::string& key, ObjectSource& source) override;
   ObjectResult<> remove(std::span<const std::string> keys) override;
@@ -37,6 +41,7 @@ class TaskStore final : public RetryingStore {
 
   const Parts parts_;
   const StoreActivity activity_;
+  int failures_ = 0;  // since the last object was stored
 };
 
 ObjectError cancelled_task_error(const std::string& key);

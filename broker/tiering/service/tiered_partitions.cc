@@ -63,6 +63,11 @@ void TieredPartitions::start() {
 
 void TieredPartitions::metadata_changed(const MetadataChange& change) {
   if (sleeps_ && change.after.tiered.size() > 0) work_.fire();
+  const bool is_adopted = change.before.tiering->store.marked_by != 0 && change.after.tiering->store.marked_by == 0;
+  for (auto next = topics_.begin(); is_adopted && next != topics_.end(); ++next) {
+    for (const Pointer& tiered : next->second.partitions)
+      if (tiered != nullptr) tiered->machine.check_all();
+  }
   for (const auto& [before, after] : change.topics) {
     if (before == nullptr || before->settings->remote == nullptr) continue;
     const bool has_ended = after == nullptr || generation_of(*after) != generation_of(*before);
@@ -109,8 +114,8 @@ boost::asio::awaitable<void> TieredPartitions::run() {
     if (context_.lane.clock().now() >= commit_at_) co_await commit();
     const std::int64_t led = co_await scan();
     // An error ends with the next success, or when nothing is left to try.
-    if (updates_.running == 0) context_.health.forget(StoreActivity::kUpload);
-    if (!has_failed_sweep_ && context_.metadata.image()->tiering->ended.size() == 0)
+    if (updates_.running == 0 && !has_failed_update_) context_.health.forget(StoreActivity::kUpload);
+    if (!has_failed_deletion_ && context_.metadata.image()->tiering->ended.size() == 0)
       context_.health.forget(StoreActivity::kDelete);
     if (led > 0 || !abandoned_.empty() || updates_.running > 0) {
       const std::int64_t interval_ms = std::max(kTieringTickMs, led / kScannedPartitionsPerMs);
@@ -171,13 +176,14 @@ void TieredPartitions::sample_disks() {
     // The cleaner knows whether the clock has jumped since the last run, once it has had its first round.
     const auto status = cleaner->status();
     disks_[directory.entry().store->index()] = {
-        cleaner->disk_is_nearly_full(), status == nullptr || status->counters.rounds == 0 || status->grace_left_ms > 0};
+        cleaner->disk_is_nearly_full(), status == nullptr || status->counters.rounds == 0 || status->grace_left_ms > 0,
+        directory.is_in_state(DiskState::kFull), cleaner->approvals()};
   }
 }
 
 boost::asio::awaitable<std::int64_t> TieredPartitions::scan() {
   sleeps_ = true;  // whatever changes from here on is seen by another round
-  has_failed_sweep_ = false;
+  has_failed_update_ = has_failed_deletion_ = false;
   if (topics_.empty() && context_.metadata.image()->tiered.size() == 0) co_return 0;
   const auto image = co_await context_.durable_image();
   if (image == nullptr) co_return 0;
@@ -204,8 +210,8 @@ boost::asio::awaitable<std::int64_t> TieredPartitions::scan() {
         visit(*topic, follow(known, *topic, *partition));
     }
   }
-  start_tasks(Task::kUpdate);
-  start_tasks(Task::kSweep);
+  start_tasks(updates_);
+  start_tasks(sweeps_);
   sleeps_ = led == 0;
   co_return led;
 }
@@ -227,17 +233,28 @@ TieredPartitions::Pointer& TieredPartitions::follow(Topic& topic, const TopicIma
 TieringFacts TieredPartitions::facts_of(const TopicImage& topic, const Partition& partition) const {
   const TopicSettings& settings = *topic.settings;
   const storage::PartitionView view = partition.view();
+  const Disk disk = disk_of(partition);
+  TieringFacts facts{
+      .remote = remote_or_default(settings, partition.place().index),
+      .settings = *settings.tiering,
+      .retention = {disk.holds_retention ? -1 : settings.cleaning.retention_ms, settings.cleaning.retention_bytes},
+      .local_start = view.start,
+      .stable_end = partition.last_stable_offset(),
+      .end = view.end,
+      .appended_bytes = partition.appended_bytes(),
+      .disk_is_nearly_full = disk.is_nearly_full,
+      .now_ms = context_.now_ms(),
+      .disk_is_full = disk.is_full};
+  if (disk.approvals == nullptr) return facts;
+  const ExpiryApprovals::Key key(topic.id, partition.place().index);
+  facts.expiring_end = disk.approvals->requested_end(key);
+  facts.approved_end = disk.approvals->approved_end(key).value_or(storage::Offset{0});
+  return facts;
+}
+
+TieredPartitions::Disk TieredPartitions::disk_of(const Partition& partition) const {
   const std::size_t store = partition.store().index();
-  const Disk disk = store < disks_.size() ? disks_[store] : Disk{.holds_retention = true};
-  return {.remote = remote_or_default(settings, partition.place().index),
-          .settings = *settings.tiering,
-          .retention = {disk.holds_retention ? -1 : settings.cleaning.retention_ms, settings.cleaning.retention_bytes},
-          .local_start = view.start,
-          .stable_end = partition.last_stable_offset(),
-          .end = view.end,
-          .appended_bytes = partition.appended_bytes(),
-          .disk_is_nearly_full = disk.is_nearly_full,
-          .now_ms = context_.now_ms()};
+  return store < disks_.size() ? disks_[store] : Disk{.holds_retention = true};
 }
 
 void TieredPartitions::visit(const TopicImage& topic, const Pointer& tiered) {
@@ -258,19 +275,19 @@ void TieredPartitions::visit(const TopicImage& topic, const Pointer& tiered) {
   const bool needs_generation = task != Task::kNone && tiered->generation.unset();
   const bool needs_start = partition.requested_start() > std::max(facts.remote.start, partition.log_start());
   if (needs_generation || needs_start || tiered->machine.awaits_commit()) await_commit(tiered);
-  if (task == Task::kNone && tiered->machine.is_at_rest(facts.now_ms)) tiered->problem.clear();
-  has_failed_sweep_ = has_failed_sweep_ || tiered->machine.has_failed_sweep();
+  if (!tiered->machine.has_failed_update() && !tiered->machine.has_failed_deletion()) tiered->problem.clear();
+  has_failed_update_ = has_failed_update_ || tiered->machine.has_failed_update();
+  has_failed_deletion_ = has_failed_deletion_ || tiered->machine.has_failed_deletion();
   if (task == Task::kNone || needs_generation || std::exchange(tiered->is_queued, true)) return;
-  (task == Task::kUpdate ? updates_ : sweeps_).waiting.push_back(tiered);
+  queue_of(task).waiting.push_back(tiered);
 }
 
 void TieredPartitions::await_commit(const Pointer& tiered) {
   if (to_commit_.insert(tiered).second) tiered->waits_for_commit_since = context_.lane.clock().now();
 }
 
-void TieredPartitions::start_tasks(Task kind) {
-  TaskQueue& queue = kind == Task::kUpdate ? updates_ : sweeps_;
-  const std::size_t running_max = kind == Task::kUpdate ? context_.config().uploads_max : context_.config().sweeps_max;
+void TieredPartitions::start_tasks(TaskQueue& queue) {
+  const std::size_t running_max = &queue == &updates_ ? context_.config().uploads_max : context_.config().sweeps_max;
   const bool is_allowed = image_ != nullptr && check_ != nullptr && check_->allows_changes(*image_);
   while (!queue.waiting.empty() && (queue.running < running_max || !is_allowed)) {
     const Pointer tiered = std::move(queue.waiting.front());
@@ -279,26 +296,34 @@ void TieredPartitions::start_tasks(Task kind) {
     const TopicImage* const topic = is_allowed ? image_->find(tiered->topic) : nullptr;
     if (tiered->partition == nullptr || topic == nullptr || generation_of(*topic) != tiered->generation) continue;
     const TieringFacts facts = facts_of(*topic, *tiered->partition);
-    if (observe_partition(*tiered, facts) != kind) continue;
+    const Task task = observe_partition(*tiered, facts);
+    if (task == Task::kNone || &queue_of(task) != &queue) continue;
     std::string folder = partition_folder(topic->settings->remote->folder, tiered->index);
     ++queue.running;
-    Job finished = [this, tiered, kind, &queue] {
+    Job finished = [this, tiered, &queue] {
       --queue.running;
       if (tiered->partition != nullptr && (tiered->machine.awaits_commit() || !tiered->suspects.empty()))
         await_commit(tiered);
-      start_tasks(kind);
+      start_tasks(queue);
     };
-    if (kind == Task::kSweep) {
-      tiered->machine.begin_sweep();
-      spawn(context_.lane.loop(), run_sweep_task(context_, tiered, facts.remote, std::move(folder)),
-            std::move(finished));
-      continue;
-    }
-    UpdatePlan plan = tiered->machine.begin_update(facts);
-    plan.before.index = tiered->index;
-    spawn(context_.lane.loop(), run_update_task(context_, tiered, std::move(plan), std::move(folder)),
-          std::move(finished));
+    spawn(context_.lane.loop(), begin_task(task, tiered, facts, std::move(folder)), std::move(finished));
   }
+}
+
+// This is no coroutine: the machine begins the task at once.
+boost::asio::awaitable<void> TieredPartitions::begin_task(Task task, const Pointer& tiered, const TieringFacts& facts,
+                                                          std::string folder) {
+  TieringMachine& machine = tiered->machine;
+  if (task == Task::kSweep) return run_sweep_task(context_, tiered, machine.begin_sweep(facts), std::move(folder));
+  if (task == Task::kExpire) return run_expiry_task(context_, tiered, machine.begin_expiry(facts), std::move(folder));
+  if (task == Task::kCheck) {
+    CheckPlan plan = machine.begin_check(facts);
+    auto approvals = plan.is_complete ? nullptr : disk_of(*tiered->partition).approvals;
+    return run_check_task(context_, tiered, std::move(plan), std::move(folder), std::move(approvals));
+  }
+  UpdatePlan plan = task == Task::kRepair ? machine.begin_repair(facts) : machine.begin_update(facts);
+  plan.before.index = tiered->index;
+  return run_update_task(context_, tiered, std::move(plan), std::move(folder));
 }
 
 void TieredPartitions::add_to(TieringStatus& status) const {

@@ -41,6 +41,8 @@ class TieredPartitions final : private LeadershipListener {
   struct Disk {
     bool is_nearly_full = false;
     bool holds_retention = false;
+    bool is_full = false;
+    std::shared_ptr<ExpiryApprovals> approvals = {};
   };
 
   void leadership_gained(Partition& partition) override;
@@ -57,13 +59,18 @@ class TieredPartitions final : private LeadershipListener {
   void visit(const TopicImage& topic, const Pointer& tiered);
   TieringFacts facts_of(const TopicImage& topic, const Partition& partition) const;
   void await_commit(const Pointer& tiered);
-  void start_tasks(Task kind);
+  Disk disk_of(const Partition& partition) const;
+  TaskQueue& queue_of(Task task) { return task == Task::kUpdate || task == Task::kRepair ? updates_ : sweeps_; }
+  void start_tasks(TaskQueue& queue);
+  boost::asio::awaitable<void> begin_task(Task task, const Pointer& tiered, const TieringFacts& facts,
+                                          std::string folder);
 
   TieringContext& context_;
   const StoreCheck* const check_;
   Trigger work_;
   bool sleeps_ = false;
-  bool has_failed_sweep_ = false;               // in the last round
+  bool has_failed_update_ = false;  // these two are of the last round
+  bool has_failed_deletion_ = false;
   std::shared_ptr<const MetadataImage> image_;  // durable
   std::map<protocol::Uuid, Topic> topics_;
   std::vector<Disk> disks_;  // by HostedStore::index()

@@ -23,7 +23,10 @@ constexpr const char* kNoObjectStoreMessage =
 Outcome<std::shared_ptr<ObjectStore>> open_tiered_storage(const Config& config) {
   const bool is_enabled = parse_boolean(config.text("remote.log.storage.system.enable")).value_or(false);
   const bool has_url = !trimmed(config.text("remote.storage.url")).empty();
+  TRY(const std::shared_ptr<ObjectStore> restore_store, open_restore_store(config));  // `braid remote` opens its own
   if (is_enabled && has_url) return open_object_store(config);
+  if (restore_store != nullptr)
+    log(LogLevel::kWarning, "tiering", "remote.restore.url has no effect while tiered storage is off");
   if (is_enabled != has_url)
     log(LogLevel::kWarning, "tiering",
         "tiered storage is off, because it needs both remote.log.storage.system.enable=true and remote.storage.url");
@@ -33,10 +36,10 @@ Outcome<std::shared_ptr<ObjectStore>> open_tiered_storage(const Config& config) 
 class Tiering::Service {
  public:
   Service(PartitionRegistry& registry, MetadataLog& metadata, const DirectorySet& directories, GroupCoordinator& groups,
-          ShareCoordinator& shares, std::shared_ptr<ObjectStore> store)
+          ShareCoordinator& shares, Peers& peers, std::shared_ptr<ObjectStore> store)
       : context(registry, metadata, directories, std::move(store)) {
     if (context.store != nullptr) purger.emplace(context, check.emplace(context));
-    if (check) saver.emplace(context, *check, groups, shares);
+    if (check) saver.emplace(context, *check, groups, shares, peers);
     partitions.emplace(context, check ? &*check : nullptr);
   }
 
@@ -60,8 +63,8 @@ class Tiering::Service {
 };
 
 Tiering::Tiering(PartitionRegistry& registry, MetadataLog& metadata, const DirectorySet& directories,
-                 GroupCoordinator& groups, ShareCoordinator& shares, std::shared_ptr<ObjectStore> store)
-    : service_(std::make_unique<Service>(registry, metadata, directories, groups, shares, std::move(store))) {}
+                 GroupCoordinator& groups, ShareCoordinator& shares, Peers& peers, std::shared_ptr<ObjectStore> store)
+    : service_(std::make_unique<Service>(registry, metadata, directories, groups, shares, peers, std::move(store))) {}
 
 Tiering::~Tiering() { stop(); }
 

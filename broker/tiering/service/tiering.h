@@ -16,6 +16,7 @@ class GroupCoordinator;
 class MetadataLog;
 class ObjectStore;
 class PartitionRegistry;
+class Peers;
 class ShareCoordinator;
 struct TieringStatus;
 
@@ -36,7 +37,7 @@ class Tiering {
  public:
   /// The references must outlive this object. `store` may be null.
   Tiering(PartitionRegistry& registry, MetadataLog& metadata, const DirectorySet& directories, GroupCoordinator& groups,
-          ShareCoordinator& shares, std::shared_ptr<ObjectStore> store);
+          ShareCoordinator& shares, Peers& peers, std::shared_ptr<ObjectStore> store);
   ~Tiering();
 
   /// Once the metadata is loaded.

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/config/value.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/partition/remote/remote_folders.h"
 #include "broker/runtime/random_uuid.h"
 #include "broker/tiering/service/limits.h"
 #include "protocol/wire/reader.h"
@@ -33,7 +35,8 @@ void TieringContext::configure(const Config& broker) {
              .retry_ms = duration("remote.log.manager.task.retry.backoff.ms"),
              .retry_ms_max = duration("remote.log.manager.task.retry.backoff.max.ms"),
              .uploads_max = threads("remote.log.manager.copier.thread.pool.size"),
-             .sweeps_max = threads("remote.log.manager.expiration.thread.pool.size")};
+             .sweeps_max = threads("remote.log.manager.expiration.thread.pool.size"),
+             .verifies_records = parse_boolean(broker.text("remote.storage.verify.records")).value_or(true)};
   throttle.set_rate(broker.integer("remote.log.manager.copy.max.bytes.per.second"));
 }
 
@@ -77,7 +80,8 @@ boost::asio::awaitable<void> TieringContext::run(TaskControl& control, const Wor
 }
 
 TaskStore TieringContext::task_store(TaskControl& control, StoreActivity activity, RemoteWriteCounters* topic) {
-  return {{*store, health, control, counters, topic}, activity, config_.backoff()};
+  return {
+      {*store, health, control, counters, topic, cluster_folder(cluster_id()) + "absent"}, activity, config_.backoff()};
 }
 
 void TieringContext::stop() {

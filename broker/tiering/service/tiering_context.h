@@ -25,6 +25,7 @@ struct TieringConfig {
   std::int64_t retry_ms_max = 0;
   std::size_t uploads_max = 0;
   std::size_t sweeps_max = 0;
+  bool verifies_records = true;
 
   Backoff backoff() const { return {std::chrono::milliseconds(retry_ms), std::chrono::milliseconds(retry_ms_max)}; }
 };
@@ -48,6 +49,7 @@ class TieringContext {
   RemoteWriteCounters counters;
   UploadThrottle throttle;
   LogRate partition_error_rate;
+  LogRate loss_rate;
 
   const TieringConfig& config() const { return config_; }
   void configure(const Config& broker);

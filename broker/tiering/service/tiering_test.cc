@@ -372,11 +372,12 @@ TEST(Tiering, ABrokerWithAnotherStoreOrWrongCredentialsSaysSoAndKeepsItsRecords)
   EXPECT_LE(tiered.partition().view().start, Offset{2});
 }
 
-TEST(Tiering, ADamagedManifestBlocksOnlyItsPartition) {
+TEST(Tiering, ADamagedManifestWithLostRecordsBlocksOnlyItsPartition) {
   TieredNode tiered;
-  tiered.create({}, "t", 2);
+  tiered.create({{"local.retention.bytes", "0"}}, "t", 2);
   tiered.append(2);
-  ASSERT_TRUE(tiered.uploads_all());
+  ASSERT_TRUE(tiered.eventually([&] { return tiered.partition().view().start == Offset{2}; }));
+  tiered.bucket().erase(key_in_folder(tiered.folder(), tiered.objects().front().name()));
   tiered.bucket().damage(manifest_key(tiered.folder(), tiered.remote().manifest), 20);
   tiered.restart();
   tiered.append(1);
@@ -391,7 +392,7 @@ TEST(Tiering, ADamagedManifestBlocksOnlyItsPartition) {
 TEST(Tiering, ANearlyFullDiskUploadsAtOnceAndDropsWhatIsUploaded) {
   TieredNode tiered;
   tiered.create({{"remote.upload.ms", "9999999999999"}});
-  tiered.append(5);
+  tiered.append(5, kEarlyUploadBytesMin / 4);
   tiered.idle();
   EXPECT_EQ(tiered.remote().end, Offset{0});
   storage::MemoryFileSystem& disk = tiered.volumes().shard("/a");

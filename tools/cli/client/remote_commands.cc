@@ -186,14 +186,32 @@ std::string remote_report_text(const RemoteRequest& request, const RemoteReport&
       text = remote_table_text(report, "abandoned", {"topic", "folder"});
       break;
   }
+  if (const std::string rest = remote_table_text(report, "uncovered_topics", {"cluster", "topic"}); !rest.empty())
+    text += "Not in the bucket, because they are not tiered:\n" + rest;
   if (request.is_dry_run) text += "This was a dry run, which changed nothing.\n\n";
   if (!text.empty()) text.pop_back();
   return text;
 }
 
-Outcome<RemoteReport> run_restore_job(ClientSession& session, const RemoteRequest& request) {
+/// Tells the broker that the restored topics have their groups' offsets.
+Outcome<> finish_restore(ClientSession& session, RemoteRequest request, RemoteReport& report) {
+  request.stays_unfinished = false;
+  request.topics.clear();
+  for (const boost::json::value& row : report.table("topics"))
+    if (cell_text(row.at("status")).starts_with("restored")) request.topics.push_back(cell_text(row.at("topic")));
+  if (request.topics.empty() || request.is_dry_run) return {};
+  TRY(const RemoteReport finished, await_remote_job(session, request));
+  for (const std::string& problem : finished.problems)
+    if (std::ranges::count(report.problems, problem) == 0) report.problems.push_back(problem);
+  return {};
+}
+
+Outcome<RemoteReport> run_restore_job(ClientSession& session, RemoteRequest request) {
+  request.stays_unfinished = true;
   TRY(RemoteReport report, await_remote_job(session, request));
+  const std::size_t problems = report.problems.size();
   TRY_DO(restore_groups(session, request.is_dry_run, report));
+  if (report.problems.size() == problems) TRY_DO(finish_restore(session, request, report));
   report.warnings.emplace_back(
       "records that the source had not uploaded are not restored, and new records reuse their offsets. Partitions end "
       "at different times, so a transaction can be restored in part");

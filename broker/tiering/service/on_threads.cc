@@ -1,6 +1,7 @@
-#include "broker/tiering/admin/remote_job.h"
+#include "broker/tiering/service/on_threads.h"
 
 #include <algorithm>
+#include <atomic>
 #include <thread>
 #include <vector>
 

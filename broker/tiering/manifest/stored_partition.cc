@@ -1,17 +1,17 @@
-#include "broker/tiering/admin/stored_partition.h"
+#include "broker/tiering/manifest/stored_partition.h"
 
 #include <algorithm>
 #include <optional>
 #include <tuple>
 #include <utility>
 
-#include "broker/tiering/admin/limits.h"
+#include "broker/tiering/manifest/limits.h"
 #include "broker/tiering/manifest/manifest_builder.h"
 
 namespace braid::broker {
 
 ObjectResult<std::vector<UploadId>> list_manifests(ObjectStore& store, const std::string& folder) {
-  TRY(const ObjectPage page, list_objects(store, {.prefix = manifests_folder(folder)}, kRemoteJobListedKeysMax));
+  TRY(const ObjectPage page, list_objects(store, {.prefix = manifests_folder(folder)}, kPartitionListedKeysMax));
   std::vector<UploadId> manifests;
   for (const ListedObject& object : page.objects) {
     const std::optional<ObjectName> name = parse_object_name(object.key);
@@ -47,13 +47,13 @@ ObjectResult<> use_manifest(ObjectStore& store, const std::string& folder, const
   }
 }
 
-ObjectResult<std::vector<ManifestEntry>> objects_of(const ManifestTree& tree) {
+ObjectResult<std::vector<ManifestEntry>> objects_of(const ManifestTree& tree, storage::Offset from) {
   std::vector<ManifestEntry> objects;
   const auto collect = [&objects](const ManifestEntry& object) {
     objects.push_back(object);
     return true;
   };
-  TRY_DO(tree.for_each_object(tree.root->start, std::nullopt, collect));
+  TRY_DO(tree.for_each_object(std::max(from, tree.root->start), std::nullopt, collect));
   return objects;
 }
 
@@ -78,10 +78,6 @@ ObjectResult<RemotePartition> store_manifest_of(ObjectStore& store, const std::s
   RemotePartition state = state_of_manifest(index, builder.manifest());
   state.gap_end = last_gap_end(head.start, objects);
   return state;
-}
-
-SavedRange saved_range_of(const RemotePartition& state) {
-  return {state.start.value, state.end.value, state.totals.objects, state.totals.bytes, state.totals.timestamp_max};
 }
 
 ObjectResult<RemotePartition> load_partition_state(ObjectStore& store, const std::string& folder, std::int32_t index) {

@@ -5,7 +5,6 @@
 #include <string>
 #include <vector>
 
-#include "broker/tiering/catalog/catalog_format.h"
 #include "broker/tiering/manifest/manifest_tree.h"
 
 /// Reads a partition from the bucket alone, while its cluster may still be running. These functions block.
@@ -31,14 +30,13 @@ FindManifest newest_manifest(ObjectStore& store, const std::string& folder);
 ObjectResult<> use_manifest(ObjectStore& store, const std::string& folder, const FindManifest& find,
                             const std::function<ObjectResult<>(const ManifestTree&)>& use);
 
-/// The objects from the log start on.
-ObjectResult<std::vector<ManifestEntry>> objects_of(const ManifestTree& tree);
+/// The objects that end above `from` and above the manifest's start.
+ObjectResult<std::vector<ManifestEntry>> objects_of(const ManifestTree& tree, storage::Offset from = {});
 /// The end of the last range of offsets from `start` on that no object holds, or 0.
 storage::Offset last_gap_end(storage::Offset start, const std::vector<ManifestEntry>& objects);
 /// Stores a manifest that lists these objects. Its id, range and transactions are those of `head`. Returns its state.
 ObjectResult<RemotePartition> store_manifest_of(ObjectStore& store, const std::string& folder, std::int32_t index,
                                                 const Manifest& head, const std::vector<ManifestEntry>& objects);
-SavedRange saved_range_of(const RemotePartition& state);
 
 /// The state that the newest manifest describes. It is the default one if there is none.
 ObjectResult<RemotePartition> load_partition_state(ObjectStore& store, const std::string& folder, std::int32_t index);

@@ -1,0 +1,174 @@
+#include "broker/tiering/service/rollback_detection.h"
+
+#include <fmt/format.h>
+#include <atomic>
+#include "broker/config/resource_key.h"
+#include "broker/config/value.h"
+#include "broker/metadata/applied_metadata.h"
+#include "broker/tiering/manifest/stored_partition.h"
+#include "broker/tiering/service/on_threads.h"
+
+namespace braid::broker {
+
+namespace {
+
+using Accusations = ObjectResult<std::vector<UploadId>>;
+
+struct FoundCatalog {
+  std::vector<CatalogFile> files = {};
+  UploadId upload = {};  // of the topics; empty if they are missing or damaged
+  SavedTopics saved = {};
+};
+
+ObjectResult<FoundCatalog> load_own_catalog(ObjectStore& store, const std::string& folder) {
+  FoundCatalog found;
+  TRY(found.files, list_catalog(store, folder));
+  for (const CatalogFile& file : found.files) {
+    if (file.section != kTopicsSection) continue;
+    ObjectResult<SavedTopics> saved = load_saved_topics(store, file.key);
+    if (saved.has_error() && saved.error().cause == ObjectErrorCause::kDamaged) continue;
+    TRY(found.saved, std::move(saved));
+    found.upload = file.upload;
+    break;
+  }
+  return found;
+}
+
+/// A longer retention in the catalog is harmless if the metadata is known to be newer: the operator has lowered it.
+bool has_later_retention(SavedTopics saved, const MetadataImage& image, MetadataVersion started_at) {
+  if (saved.is_extended() && saved.version.restores == started_at.restores && saved.version.index <= started_at.index)
+    return false;
+  if (!saved.is_extended()) saved.defaults.clear();  // a restart may have changed them
+  return !commands_to_keep_retention(saved, image).empty();
+}
+
+Accusations judge_own_catalog(ObjectStore& store, const FoundCatalog& found, const MetadataImage& image,
+                              MetadataVersion started_at) {
+  const RemoteWriters& writers = image.tiering->writers;
+  if (has_later_retention(found.saved, image, started_at)) return accuse_writer(found.upload, writers);
+  // In a cluster, brokers that return may still add these to the metadata. The controller judges them when it saves.
+  if (image.clustered()) return std::vector<UploadId>();
+  TRY(const bool is_ahead, has_unknown_partitions(store, found.saved, image));
+  return is_ahead ? accuse_writer(found.upload, writers) : find_catalog_suspects(found.files, writers);
+}
+
+struct ComparedPartition {
+  std::string folder;
+  std::int64_t sequence = 0;  // of the committed manifest
+  storage::Offset local_end;
+  Accusations accusations = {};
+};
+
+/// A cluster's leaders look before their first task instead, because their uploads go on while one broker starts.
+std::vector<ComparedPartition> partitions_to_compare(PartitionRegistry& registry, const MetadataImage& image) {
+  std::vector<ComparedPartition> partitions;
+  if (image.clustered()) return partitions;
+  for (const auto& topic : image.tiered) {
+    for (std::int32_t index = 0; topic->settings->remote != nullptr && index < topic->partition_count; ++index) {
+      const Partition* const partition = registry.find(topic->id, index);
+      partitions.push_back({partition_folder(topic->settings->remote->folder, index),
+                            remote_state_of(*topic, index).manifest.sequence,
+                            partition != nullptr ? partition->view().end : storage::Offset{INT64_MAX}});
+    }
+  }
+  return partitions;
+}
+
+/// A crash leaves one manifest at most above the committed one, and the local log has its records.
+Accusations judge_stored_manifests(ObjectStore& store, const ComparedPartition& partition,
+                                   const RemoteWriters& writers) {
+  TRY(const std::vector<UploadId> manifests, list_manifests(store, partition.folder));
+  for (const UploadId& each : manifests) {
+    std::vector<UploadId> accused = accuse_writer(each, writers);
+    if (accused.empty() || each.sequence <= partition.sequence) continue;
+    if (each.sequence - 1 > partition.sequence) return accused;
+    const ObjectResult<ManifestPointer> manifest = load_manifest(store, manifest_key(partition.folder, each));
+    if (manifest.has_value() && (*manifest)->end > partition.local_end) return accused;
+    // If it cannot be read, the look before the partition's first upload judges it.
+  }
+  return std::vector<UploadId>();
+}
+
+Accusations judge_partitions(ObjectStore& store, std::vector<ComparedPartition>& partitions,
+                             const RemoteWriters& writers, std::size_t threads) {
+  const auto is_decisive = [](const ComparedPartition& each) {
+    return each.accusations.has_error() || !each.accusations->empty();
+  };
+  std::atomic<bool> is_decided{false};
+  for_each_on_threads(partitions.size(), threads, [&](std::size_t number) {
+    if (is_decided) return;
+    partitions[number].accusations = judge_stored_manifests(store, partitions[number], writers);
+    if (is_decisive(partitions[number])) is_decided = true;
+  });
+  const auto decisive = std::ranges::find_if(partitions, is_decisive);
+  return decisive != partitions.end() ? decisive->accusations : Accusations();
+}
+
+}  // namespace
+
+MetadataVersion metadata_version(MetadataLog& metadata) {
+  const std::optional<ClusterMembership>& member = metadata.applied().membership();
+  if (metadata.clustered() && member) return {member->position.generation, member->position.index};
+  return {-1, metadata.log().view().end.value};
+}
+
+ObjectResult<bool> has_unknown_partitions(ObjectStore& store, const SavedTopics& saved, const MetadataImage& image) {
+  for (const SavedTopic& each : saved.topics) {
+    if (each.generation.unset() || image.tiering->ended.find(each.generation) != nullptr) continue;
+    const TopicImage* const topic = image.find(each.id);
+    const RemoteTopic* const remote = topic != nullptr ? topic->settings->remote.get() : nullptr;
+    if (remote != nullptr && remote->generation == each.generation) {
+      if (topic->partition_count < each.partition_count) return true;
+      continue;
+    }
+    TRY(const ObjectPage page, store.list({.prefix = generation_folder(saved.cluster_id, each.id, each.generation)}));
+    if (!page.objects.empty()) return true;
+  }
+  return false;
+}
+
+std::vector<std::string> commands_to_keep_retention(const SavedTopics& saved, const MetadataImage& image) {
+  std::vector<std::string> commands;
+  for (const SavedTopic& each : saved.topics) {
+    const TopicImage* const topic = image.find(each.id);
+    if (topic == nullptr || topic->settings->tiering == nullptr) continue;
+    for (const char* const key : {"retention.ms", "retention.bytes"}) {
+      const OwnConfigs& source = each.configs.contains(key) ? each.configs : saved.defaults;
+      const std::optional<std::int64_t> later = source.contains(key) ? parse_integer(source.at(key)) : std::nullopt;
+      const auto text = value_in_force(*find_resource_key(ConfigResource::kTopic, key), topic->configs, *image.broker);
+      const std::int64_t own = parse_integer(text.value_or("")).value_or(-1);
+      if (later && own >= 0 && (*later < 0 || *later > own))
+        commands.push_back(fmt::format("braid topic alter --config {}={} {}{}", key, *later,
+                                       topic->name.starts_with('-') ? "-- " : "", topic->name));
+    }
+  }
+  return commands;
+}
+
+boost::asio::awaitable<Accusations> detect_rollback(TieringContext& context, MetadataVersion started_at) {
+  TaskControl control;
+  const std::string folder = store_folder(context.cluster_id(), context.metadata.image()->tiering->store.id);
+  ObjectResult<FoundCatalog> catalog;
+  const TieringContext::Work load = [&] {
+    catalog = retry_if_catalog_replaced([&] { return load_own_catalog(*context.store, folder); });
+  };
+  co_await context.run(control, load);
+  if (catalog.has_error()) co_return catalog.error();
+
+  // A running controller may just have saved metadata that has not arrived here.
+  const protocol::Result<void> current = co_await context.metadata.catch_up();
+  Accusations accusations = ObjectError{ObjectErrorCause::kCancelled};
+  if (current.has_error()) co_return accusations;
+  const auto image = context.metadata.image();
+  std::vector<ComparedPartition> partitions = partitions_to_compare(context.registry, *image);
+  const std::size_t threads = context.config().uploads_max;
+  const TieringContext::Work judge = [&] {
+    accusations = judge_own_catalog(*context.store, *catalog, *image, started_at);
+    if (accusations.has_value() && accusations->empty())
+      accusations = judge_partitions(*context.store, partitions, image->tiering->writers, threads);
+  };
+  co_await context.run(control, judge);
+  co_return accusations;
+}
+
+}  // namespace braid::broker
