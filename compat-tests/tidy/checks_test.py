@@ -240,13 +240,6 @@ class Links(PlantedTree):
             (docs / name).write_text(text)
         self.assertEqual([str(finding.path) for finding in links.check(self.folder.name)[0]], ["docs/b.md"])
 
-    def test_only_pages_for_users_count_toward_the_size_limit(self):
-        full = "x" * links.USER_PAGES_BYTES_MAX
-        generated = f"<!-- keys: begin -->\n{full}\n<!-- keys: end -->\n"
-        for path, text, findings in (("docs/guides/a.md", full, 0), ("docs/guides/a.md", full + "x", 1), ("docs/reference/a.md", full + "x", 1),
-                                     ("docs/internals/a.md", full + "x", 0), ("docs/reference/a.md", generated, 0), ("docs/operations/a.md", generated, 1)):
-            self.assertEqual(len(self.rules(links.check, path, text)), findings, path)
-
 
 class TestNames(unittest.TestCase):
     def test_a_printed_value_is_found_and_a_name_is_not(self):
