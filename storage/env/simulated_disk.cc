@@ -46,8 +46,18 @@ class DiskQueue {
     return result;
   }
 
-  void note_write(const std::string& path, std::uint64_t bytes, bool is_direct, bool grows) {
+  void note_allocation(const std::string& path, std::uint64_t at) {
     const std::lock_guard lock(mutex_);
+    written_ends_.try_emplace(path, at);
+  }
+
+  /// The first write to allocated blocks changes the file's extents, so it counts as growth.
+  void note_write(const std::string& path, std::uint64_t at, std::uint64_t bytes, bool is_direct, bool grows) {
+    const std::lock_guard lock(mutex_);
+    if (const auto written = written_ends_.find(path); written != written_ends_.end() && at + bytes > written->second) {
+      written->second = at + bytes;
+      grows = true;
+    }
     Unsynced& file = unsynced_[path];
     file.has_grown = file.has_grown || grows;
     if (is_direct) {
@@ -61,6 +71,7 @@ class DiskQueue {
   void forget(std::string_view path) {
     const std::lock_guard lock(mutex_);
     unsynced_.erase(std::string(path));
+    written_ends_.erase(std::string(path));
   }
 
   protocol::Instant submit_sync(std::string_view path) {
@@ -133,8 +144,9 @@ class DiskQueue {
   std::mutex mutex_;
   protocol::Instant operations_free_at_;
   protocol::Instant bandwidth_free_at_;
-  std::map<std::string, Unsynced> unsynced_;  // at most one entry per file
-  std::string read_path_;                     // of the last read from the disk
+  std::map<std::string, Unsynced> unsynced_;           // at most one entry per file
+  std::map<std::string, std::uint64_t> written_ends_;  // of the files with allocated blocks
+  std::string read_path_;                              // of the last read from the disk
   FileRange read_;
 };
 
@@ -144,6 +156,10 @@ class SimulatedFile final : public PassingFile {
   SimulatedFile(const File& real, std::unique_ptr<File> file, std::string_view path, std::shared_ptr<DiskQueue> queue)
       : PassingFile(std::move(file)), real_(real), path_(path), queue_(std::move(queue)) {}
 
+  Result<void> allocate(std::uint64_t at, std::uint64_t bytes) override {
+    queue_->note_allocation(path_, at);
+    return PassingFile::allocate(at, bytes);
+  }
   Result<void> sync() override {
     return queue_->finish_at(queue_->submit_sync(path_), [this] { return PassingFile::sync(); });
   }
@@ -194,7 +210,7 @@ class SimulatedFile final : public PassingFile {
     std::uint64_t bytes = 0;
     for (const ByteView piece : pieces) bytes += piece.size();
     TRY(const std::uint64_t size_bytes, size());
-    queue_->note_write(path_, bytes, direct(), at + bytes > size_bytes);
+    queue_->note_write(path_, at, bytes, direct(), at + bytes > size_bytes);
     return PassingFile::write_some(at, pieces);
   }
 

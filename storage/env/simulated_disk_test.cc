@@ -81,6 +81,17 @@ TEST_F(SimulatedDisk, OnlyAFileThatHasGrownWaitsForTheJournal) {
   EXPECT_NEAR(waited_ms(file->sync()), 1, 0.01);
 }
 
+TEST_F(SimulatedDisk, TheFirstWriteToAllocatedBlocksWaitsForTheJournal) {
+  files_ = simulated(*find_disk_model("cloud"));
+  const std::unique_ptr<File> file = files_->open("a", {.mode = OpenMode::kCreate}).value();
+  ASSERT_TRUE(file->allocate(0, 4096).has_value());
+  for (const double expected_ms : {3, 1}) {
+    now_ += std::chrono::seconds(1);
+    ASSERT_TRUE(file->write(0, protocol::Bytes(10)).has_value());
+    EXPECT_NEAR(waited_ms(file->sync()), expected_ms, 0.01);
+  }
+}
+
 TEST_F(SimulatedDisk, ADirectWriteProceedsBeforeItsFsync) {
   const std::unique_ptr<File> file = files_->open("a", {.mode = OpenMode::kCreate, .direct = true}).value();
   AlignedBuffer blocks = AlignedBuffer::allocate(40 * kModel.operation_bytes_max).value();
