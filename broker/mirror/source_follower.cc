@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "broker/logging/log.h"
-#include "broker/mirror/records/start_gaps.h"
 #include "broker/mirror/status/causes.h"
 #include "broker/runtime/spawn.h"
 
@@ -72,7 +71,7 @@ MirrorError SourceFollower::error_of(const TopicImage& topic, bool of_refresh) c
   const auto& all = led_.all();
   for (auto next = all.lower_bound({topic.id, 0}); next != all.end() && next->first.first == topic.id; ++next) {
     keep_worse(found, next->second->error);
-    keep_worse(found, start_gap_error(context_, *next->second, of_refresh));
+    keep_worse(found, led_.start_gap(*next->second));
   }
   const auto pending = offsets_.refresh_errors().find(topic.name);
   if (of_refresh && pending != offsets_.refresh_errors().end()) keep_worse(found, pending->second);
@@ -97,7 +96,6 @@ boost::asio::awaitable<void> SourceFollower::run() {
       if (!was_steady) assign();
       const bool created = co_await topics_.follow(is_refresh);
       if (created) timer_.hurry();
-      co_await check_start_gaps(context_, led_, topics_.link(), is_refresh);
       if (is_refresh && topics_.error().empty()) timer_.refreshed();
       co_await led_.save_progress();
     }

@@ -2,11 +2,9 @@
 
 import pathlib
 import tempfile
-import time
 import unittest
 
 from harness.cluster_admin import Admin
-from harness.records_on_the_wire import record_batch
 from harness.server_process import wait_until
 from harness.tiered_topics import await_remote_only, tiering_settings
 from mirror_case import CLEANS, MirrorCase, bounds, keyed, send, trim
@@ -75,20 +73,19 @@ class TieredCopy(MirrorCase):
 
 class ShorterCopy(MirrorCase):
     def setUp(self) -> None:
-        """The source keeps expired records, as Kafka does in its active segment."""
         bucket = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-")))
-        source = self.broker({"log.initial.task.delay.ms": 3_600_000})
+        source = self.broker()
         self.mirror = self.mirror_of(source.address, tiering_settings(bucket))
         self.theirs, self.ours = self.session(source.port), self.session(self.mirror.port)
 
-    def write(self, topic: str, age_seconds: int = 0) -> None:
-        send(self.theirs, topic, record_batch(3, bytes(1000), int(time.time() - age_seconds) * 1000))
-        self.await_copy(self.theirs, self.ours, topic)
+    def write(self, topic: str) -> None:
+        send(self.theirs, topic, keyed(("a", "1"), ("b", "2"), ("c", "3")))
+        wait_until(lambda: bounds(self.ours, topic)[1] == bounds(self.theirs, topic)[1], "the copy")
 
     def test_records_that_untiering_has_deleted_are_reported_while_the_source_has_them(self) -> None:
         admin = Admin(self.mirror.port)
-        for topic, configs in (("forced", {}), ("trimmed", {"retention.ms": -1, "retention.bytes": 1 << 30})):
-            self.theirs.create(topic, 1, configs)
+        for topic in ("forced", "trimmed"):
+            self.theirs.create(topic, 1, {"retention.ms": -1})
             self.write(topic)
             self.assertEqual(admin.configure(TOPIC, topic, {**TIERED, "local.retention.bytes": 0}), 0)
             await_remote_only(self.mirror.port, topic)
@@ -96,21 +93,13 @@ class ShorterCopy(MirrorCase):
             self.assert_refused("records_missing.*offsets 0 to 2.*Nothing was promoted", "promote", topic)
             self.write(topic)
         self.assertRegex(self.attempt("check").stdout, "(?s)records_missing.*braid topic delete")
+        self.assertNotIn("to tier it", self.attempt("check").stdout)
         forced = self.attempt("promote", "--force", "forced")
         self.assertEqual(forced.returncode, 0, forced.stderr)
         self.assertIn("offsets 0 to 2", forced.stdout + forced.stderr)
         trim(self.theirs, "trimmed", 3)
         self.await_status("trimmed", lambda row: not row["error"])
         self.command("promote", "trimmed")
-
-    def test_records_that_retention_has_deleted_sooner_than_the_source_are_no_loss(self) -> None:
-        for topic, configs in (("time", {"retention.ms": 3_600_000}), ("size", {"retention.bytes": 2000})):
-            self.theirs.create(topic, 1, configs)
-            self.write(topic, 7200)
-            self.write(topic)
-        wait_until(lambda: bounds(self.ours, "time") == bounds(self.ours, "size") == (3, 6), "retention")
-        self.assertEqual((bounds(self.theirs, "time"), bounds(self.theirs, "size")), ((0, 6), (0, 6)))
-        self.command("promote", "time", "size")
 
 
 if __name__ == "__main__":

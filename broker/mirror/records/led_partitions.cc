@@ -77,6 +77,16 @@ Partition* LedPartitions::writable(const LedPartition& led) const {
   return partition->settings().mirror->follows_source() ? partition : nullptr;
 }
 
+MirrorError LedPartitions::start_gap(const LedPartition& led) const {
+  const Partition* const partition = context_.registry.find(led.topic_id, led.index);
+  if (partition == nullptr || led.source_start_max < 0 || partition->log_start().value <= led.source_start_max)
+    return {};
+  return mirror_error(MirrorCause::kRecordsMissing,
+                      fmt::format("partition {}: the copy lacks the offsets {} to {}, which the source still has; "
+                                  "delete the local topic to have it copied anew",
+                                  led.index, led.source_start_max, partition->log_start().value - 1));
+}
+
 void LedPartitions::follow_commits(LedPartition& led) const {
   if (led.committed_end < led.source_end || led.trimmed_to < led.source_start) {
     Partition* const partition = writable(led);

@@ -32,6 +32,7 @@ struct LedPartition {
 
   // What the source has said.
   std::int64_t source_start = 0;
+  std::int64_t source_start_max = -1;  // of all responses, even if it is beyond the copy
   std::int64_t source_end = -1;
   std::optional<protocol::Instant> confirmed_at = {};  // `source_end` was still the end then
   std::int64_t confirmed_at_ms = 0;
@@ -44,8 +45,6 @@ struct LedPartition {
   std::int64_t complete_at_ms = 0;  // as in MirroredPartition, but current
   std::int64_t awaited_end = -1;    // once that is committed, the log is complete as of `awaited_at_ms`
   std::int64_t awaited_at_ms = 0;
-  std::int64_t checked_start = -1;  // the local log start that `start_gap` is about
-  MirrorError start_gap = {};       // records_missing
 
   bool is_paused() const { return source_broker == client::kNoLeader; }
 };
@@ -76,6 +75,8 @@ class LedPartitions {
 
   /// The partition, if the mirror may append to it. Null otherwise.
   Partition* writable(const LedPartition& led) const;
+  /// records_missing if the copy starts above the source. A mirror has no retention of its own, so that is a loss.
+  MirrorError start_gap(const LedPartition& led) const;
   /// Updates `complete_at_ms`, and moves the log start to the source's.
   void follow_commits(LedPartition& led) const;
   /// Saves `complete_at_ms` of compacted partitions where the saved value is old.

@@ -195,6 +195,7 @@ void MirrorFetcher::take(const Listed& listed, Response& response) {
     return session_.add(key, fetch_position_of(led, *partition));
   }
   shared_.led.follow_commits(led);
+  led.source_start_max = std::max(led.source_start_max, fetched.log_start);
   led.source_end = std::max<std::int64_t>(fetched.high_watermark, 0);
   led.confirmed_at = response.requested_at;
   led.confirmed_at_ms = response.requested_at_ms;

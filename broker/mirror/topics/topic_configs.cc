@@ -55,7 +55,7 @@ std::string adopt_setting(const ConfigKey& key, const client::TopicConfig& their
     const bool is_tiering = name.starts_with("remote.") || name.starts_with("local.retention.");
     const bool is_tiered =
         parse_boolean(local_value_of("remote.storage.enable", own, local.defaults).value_or("")) == true;
-    if (is_tiering && is_tiered) return {};  // the operator has chosen how the copy is tiered
+    if (is_tiering && (is_tiered || theirs.is_built_in)) return {};  // the operator has chosen for the copy
     return is_tiering
                ? "each cluster has its own object store; set remote.storage.enable on the mirrored topic to tier it"
                : "each cluster has its own value";
