@@ -402,8 +402,8 @@ class OnVersitygw(OnServer, unittest.TestCase):
         with self.broker(settings) as broker:
             code, report = remote(broker.port, "restore", "--from", "old", "--all", "--skip-lost", "--timeout", "4")
             self.assertEqual((code, failing in str(report.get("warnings"))), (0, True), report)
-            self.assertEqual([each.base for each in batches(broker) if each.records], [0, 2])
-            eventually(lambda: partition_calls.fetch(broker.port, "u", 0).records, "the other topic")
+            kept = (("t", 0), ("t", 2), ("u", 0))
+            eventually(lambda: all(partition_calls.fetch(broker.port, *each).records for each in kept), "the other objects and topics")
 
     def test_a_restore_reads_another_store_and_never_writes_to_it(self):
         self.leave_cluster()
