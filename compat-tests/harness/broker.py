@@ -27,9 +27,9 @@ TEST_DEFAULTS = {
 }
 
 
-def run(*arguments, environment=None, stdin=None):
+def run(*arguments, environment=None, stdin=None, seconds=PATIENCE_SECONDS):
     """A call that ends by itself."""
-    return subprocess.run([PROGRAM, *arguments], capture_output=True, text=True, timeout=PATIENCE_SECONDS, check=False,
+    return subprocess.run([PROGRAM, *arguments], capture_output=True, text=True, timeout=seconds, check=False,
                           env=clean_environment(environment), **({"stdin": subprocess.DEVNULL} if stdin is None else {"input": stdin}))
 
 

@@ -35,21 +35,18 @@ def read_replica(port, topic, offset=0):
 
 
 class CompactedTable:
-    """run() writes until stop(). A value begins with its tag."""
+    """run() writes until `stopped` is set. A value begins with its tag."""
 
-    def __init__(self, ports, seed):
+    def __init__(self, ports, seed, stopped):
         self.commits = self.committed_records = 0
         self._ports, self._chance = ports, random.Random(seed)
         self._expected = {}
-        self._between_transactions, self._stopped = threading.Lock(), threading.Event()
+        self._between_transactions, self._stopped = threading.Lock(), stopped
         self._session = Session(*ports)
         for topic, mode in TOPICS.items():
             self._session.create(topic, 1, {**CONFIGS, "replication.mode": mode}, len(ports))
             for index in VIEW_INDEXES:
                 self._session.create(f"{topic}-{index}", 1, {"view.source": topic, "view.tags": TAG, "view.index": index}, -1)
-
-    def stop(self):
-        self._stopped.set()
 
     def run(self):
         try:

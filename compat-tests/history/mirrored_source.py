@@ -57,16 +57,17 @@ def table_record(offset: int) -> tuple[int, str, str | None]:
 
 
 class MirroredSource:
-    """run() writes until stop(). The ledger is trimmed after each check and the table is compacted, so neither grows."""
+    """run() writes until `stopped` is set. The ledger is trimmed after each check and the table is compacted, so neither grows."""
 
-    def __init__(self, directory: pathlib.Path, seed: int) -> None:
+    def __init__(self, directory: pathlib.Path, seed: int, stopped: threading.Event) -> None:
         self.rounds = 0  # each is a transaction in the ledger, a record in the table, and a committed offset
         self._chance, self._trim_chance = random.Random(seed), random.Random(seed + 1)
         self._starts = [0] * PARTITIONS
-        self._between_rounds, self._stopped = threading.Lock(), threading.Event()
+        self._between_rounds, self._stopped = threading.Lock(), stopped
         self._broker = ClusterBroker(directory / "source", 1)
         self._broker.settings.update(SOURCE_SETTINGS)
-        self._session = Session(self._broker.port)
+        self.port = self._broker.port
+        self._session = Session(self.port)
         self.cluster_settings = {"mirror.bootstrap.servers": self._broker.address, "mirror.refresh.interval.ms": 500, "default.replication.factor": 3}
 
     def start(self) -> None:
@@ -82,9 +83,6 @@ class MirroredSource:
         assert self._broker.running, f"the source crashed:\n{self._broker.log()[-3000:]}"
         self._broker.kill()
         self._broker.start()
-
-    def stop(self) -> None:
-        self._stopped.set()
 
     def run(self) -> None:
         producer = Producer(self._session, "ledger")

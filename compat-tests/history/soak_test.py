@@ -1,9 +1,9 @@
 """Every feature at once, on three brokers with failing disks: both layouts, all replication modes, TLS, SASL and ACLs between brokers, transactions,
 group offsets, a streams group, a share group with back-off, a schedule topic, compaction, all kinds of relocation, retention, tags, views, the key index,
 both ConsumeQueue formats, two data directories on each broker with moves between them, tiered storage, delegation tokens, client metrics,
-and mirroring from a source that is killed too.
+and mirroring from a source that is killed too. Beside these fixed workloads, random_run.py combines the features at random.
 
-BRAID_SOAK_SECONDS is the time after which no further fault begins: 45, or 1800 with BRAID_FULL. BRAID_SEED repeats the random choices.
+docs/internals/testing.md describes the environment variables.
 """
 
 import concurrent.futures
@@ -13,7 +13,7 @@ import itertools
 import os
 import pathlib
 import random
-import subprocess
+import shutil
 import sys
 import tempfile
 import threading
@@ -32,16 +32,19 @@ from harness import log_dirs
 from harness.broker import SANITIZED, eventually, run
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
-from harness.cluster_faults import FAULTS, repair
 from harness.config_calls import TOPIC
 from harness.faults import Faults
 from harness.http_pages import Page
 from harness.records_on_the_wire import record_batch
 from harness.secure_broker import AUTHORIZER, SASL, TLS
+from harness.server_process import HOST
 from harness.streams_member import keep_rebalancing
 from harness.tiered_topics import TIERED, await_remote_only, tiering_settings
 from harness.transaction_calls import Session
 from mirrored_source import MirroredSource
+from overlapping_faults import OverlappingFaults, directories_of
+from random_run import ClusterRun, SingleRun
+from random_site import Site
 from scattered_load import SCATTERED, SMALL_TAIL, ScatteredLoad
 from schedule_workload import ScheduleWorkload
 from share_workload import BROKER_SETTINGS as SHARE_SETTINGS
@@ -51,113 +54,87 @@ from transaction_rules import findings
 from transaction_workload import Workload
 
 SECONDS = int(os.environ.get("BRAID_SOAK_SECONDS") or (1800 if os.environ.get("BRAID_FULL") else 45))
-SEED = int(os.environ.get("BRAID_SEED") or random.SystemRandom().randrange(1 << 32))
+HAS_FAULTS = os.environ.get("BRAID_SOAK_FAULTS") == "1"
+SEED = int(os.environ.get("BRAID_SEED") or (random.SystemRandom().randrange(1 << 32) if HAS_FAULTS else 1))
+SLOWNESS = float(os.environ.get("BRAID_SOAK_SLOWNESS") or (1 if HAS_FAULTS else 8))
+INTERVAL_MS = int(200 * min(SLOWNESS, 4))  # of the brokers' background work
+CLUSTER_ID = "cluster"  # and the prefix of its random topics
 SETTINGS = TLS | SASL | AUTHORIZER | SHARE_SETTINGS | TOKEN_SETTINGS | SMALL_TAIL | {
     "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,INTERNAL:SASL_SSL,LOGIN:SASL_PLAINTEXT", "sasl.mechanism.inter.broker.protocol": "SCRAM-SHA-512",
     "super.users": "User:ANONYMOUS;User:alice",
     "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 3, "transaction.abort.timed.out.transaction.cleanup.interval.ms": 50,
-    "commitlog.file.bytes": 1 << 20,
-    "log.initial.task.delay.ms": 0, "log.retention.check.interval.ms": 200, "log.cleaner.backoff.ms": 200,
-    "disk.stall.timeout.ms": 3000,
+    "commitlog.file.bytes": 1 << 20, "cluster.id": CLUSTER_ID, "mirror.topics.exclude": "single.*",
+    "log.initial.task.delay.ms": 0, "log.retention.check.interval.ms": INTERVAL_MS, "log.cleaner.backoff.ms": INTERVAL_MS,
     "group.streams.session.timeout.ms": 600_000, "group.streams.num.standby.replicas": 1,
-    "replica.lag.time.max.ms": 2000, "replica.socket.timeout.ms": 3000, "broker.session.timeout.ms": 3000, "leader.imbalance.check.interval.seconds": 2}
+    "leader.imbalance.check.interval.seconds": 2}
+if HAS_FAULTS:  # otherwise a busy machine must cause no failover
+    SETTINGS |= {"disk.stall.timeout.ms": 3000, "replica.lag.time.max.ms": 2000, "replica.socket.timeout.ms": 3000, "broker.session.timeout.ms": 3000}
 BY_AGE = {"commitlog.relocate.after.ms": 2000}
 LAYOUTS = {1: {"storage.layout": "commitlog"}, 2: {"storage.layout": "commitlog", "consumequeue.format": "compact", **BY_AGE},
            3: {"storage.layout": "partition", **BY_AGE}}
 EXPIRING = "expiring"
-FAULT_SECONDS = (1, 6)
-SHARE_PRODUCE_SECONDS = 0.1  # between two batches; the history of every record stays in memory
-SCHEDULE_PRODUCE_SECONDS = 0.05
+ROUNDS_MIN = 5 if HAS_FAULTS else 2
+QUIET_ROUND_SECONDS = 6
+SHARE_PRODUCE_SECONDS = 0.1 * SLOWNESS  # between two batches; the history of every record stays in memory
+SCHEDULE_PRODUCE_SECONDS = 0.05 * SLOWNESS
 BACKOFF_MS = 200
 
 
-def directories_of(broker):
-    return broker.directory / "first", broker.directory / "second"
+class SlowEvent(threading.Event):
+    """Throttles the workloads that pause by waiting for it."""
+
+    def wait(self, timeout=None):
+        return super().wait(timeout and timeout * SLOWNESS)
+
+
+def listed(counts):
+    return ", ".join(f"{count} {name.replace('_', ' ')}" for name, count in sorted(counts.items()) if count) or "none"
 
 
 class Soak(unittest.TestCase):
     def setUp(self):
-        self.chance, self.stopped = random.Random(SEED), threading.Event()
-        # Full and hung disks need a preloaded library, which a sanitizer does not allow.
-        self.disks = {} if SANITIZED else {node_id: self.enterContext(Faults()) for node_id in LAYOUTS}
-        directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-")))
-        self.source = self.enterContext(contextlib.closing(MirroredSource(directory, SEED)))
-        self.bucket = directory / "bucket"
+        self.stopped, self.writers_stopped, self.findings = threading.Event(), SlowEvent(), []
+        # Faults of disks and clocks need a preloaded library, which a sanitizer does not allow.
+        self.disks = {node_id: self.enterContext(Faults()) for node_id in LAYOUTS if HAS_FAULTS and not SANITIZED}
+        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-")))
+        self.source = self.enterContext(contextlib.closing(MirroredSource(self.directory, SEED, self.writers_stopped)))
+        self.bucket = self.directory / "bucket"
+
+    def keep_logs(self):
+        kept = pathlib.Path(f"soak-{SEED}").resolve()
+        kept.mkdir(exist_ok=True)
+        for path in (*self.directory.glob("*.log"), *self.cluster.directory.glob("*.log")):
+            shutil.copy(path, kept)
+        return kept
+
+    def report(self, finding):
+        self.findings.append(finding)
+        print(f"finding at {time.strftime('%T', time.gmtime())}: {finding}\n  The logs and journals are in {self.keep_logs()}.", flush=True)
 
     def start_brokers(self):
         for node_id, layout in LAYOUTS.items():
             broker = self.cluster.add_broker(layout, start=False)
             broker.environment.update(self.disks[node_id].environment if self.disks else {})
             broker.settings["log.dirs"] = log_dirs.joined(directories_of(broker))
+            if not HAS_FAULTS:  # the same listeners, without the cost of the relays
+                listeners = f"PLAINTEXT://{broker.address},INTERNAL://{HOST}:{broker.internal_port}"
+                broker.settings.update({"listeners": listeners, "advertised.listeners": listeners, "inter.broker.listener.name": "INTERNAL"})
         self.services = ClientServices(self.cluster.brokers.values(), SEED, self.stopped)
         self.cluster.start_brokers()
         for broker in self.cluster.brokers.values():
             broker.await_ready()
         self.ports = [broker.port for broker in self.cluster.brokers.values()]
 
-    def hold(self):
-        time.sleep(self.chance.uniform(*FAULT_SECONDS))
-
-    def disk_fault(self, victim, name):
-        self.disks[victim.id].begin(name)
-        self.hold()
-        self.disks[victim.id].end(name)
-
-    def full_disk(self, victim):
-        self.disk_fault(victim, "over-quota")
-
-    def hung_disk(self, victim):
-        self.disk_fault(victim, "syncs-wait")
-
-    def moves_and_unmount(self, victim):
-        """Some replicas change their directory, and then the second directory is gone for a while."""
-        port, (first, second) = victim.port, directories_of(victim)
-        for name, directory in self.chance.sample(sorted(log_dirs.replicas(port).items()), 4):
-            log_dirs.begin_move(port, name, second if directory == first else first)
-        self.hold()
-        away = second.rename(second.with_name("away"))
-        self.hold()
-        away.rename(second)
-
-    def bucket_outage(self, victim):
-        """The victim is killed meanwhile, so that its partitions change their leaders without the bucket."""
-        away = self.bucket.rename(self.bucket.with_name("away"))
-        victim.kill()
-        self.hold()
-        away.rename(self.bucket)
-
-    def old_directory(self, victim):
-        """The broker returns from a copy that has missed tombstones and markers, which the others have removed since."""
-        copy = victim.directory.with_suffix(".copy")
-        self.assertEqual(victim.stop(), 0)
-        subprocess.run(["cp", "-a", victim.directory, copy], check=True)  # keeps the key index sparse
-        victim.start()
-        self.await_health()
-        self.hold()
-        self.assertEqual(victim.stop(), 0)
-        victim.wipe()
-        copy.rename(victim.directory)
-
-    def faults(self):
-        """The faults of disks come first, so that a short run has them all."""
-        def process_fault(fault):
-            return fault.name, lambda victim: (fault.inject(self.cluster, victim), self.hold())
-
-        preloaded = (self.full_disk, self.hung_disk) if self.disks else ()
-        disks = [(each.__name__, each) for each in (self.old_directory, *preloaded, self.moves_and_unmount, self.bucket_outage)]
-        processes = [process_fault(fault) for fault in FAULTS if fault.name != "etcd loses its leader"]  # it has one member here
-        yield from disks
-        while True:
-            yield self.chance.choice(processes + disks)
-
     def await_health(self):
         def is_in_sync(port):
-            time.sleep(0.05)
+            time.sleep(0.1)
+            self.faults.restart_on_request()
             try:
                 topics = Admin(port).metadata(None)["topics"]
             except (OSError, AssertionError):
                 return False  # a broker with a bad disk closes its connections
-            return all(len(each["isr_nodes"]) == 3 and each["leader_id"] > 0 for topic in topics for each in topic["partitions"])
+            return all(len(each["isr_nodes"]) == (len(each["replica_nodes"]) if topic["name"].startswith(CLUSTER_ID) else 3) and each["leader_id"] > 0
+                       for topic in topics for each in topic["partitions"])
 
         eventually(lambda: all(map(is_in_sync, self.ports)), "all replicas to be in sync")
 
@@ -167,7 +144,7 @@ class Soak(unittest.TestCase):
             session.create(EXPIRING, 3, {"replication.mode": "async", "retention.ms": 1000, "segment.ms": 500}, 3)
             batch = record_batch(8000, b"")
             for index in itertools.cycle(range(3)):
-                if self.stopped.wait(0.1):
+                if self.writers_stopped.wait(0.1):
                     break
                 data = [{"name": EXPIRING, "partition_data": [{"index": index, "records": batch}]}]
                 session.call((EXPIRING, index), "produce", 9, acks=1, timeout_ms=5000, topic_data=data)
@@ -180,24 +157,24 @@ class Soak(unittest.TestCase):
                 return False
         eventually(is_set, f"consumequeue.format={name}")
 
-    def inject_faults(self, workload, table, tiered, writers):
+    def run_rounds(self, workload, table, tiered, writers):
         end = time.monotonic() + SECONDS
-        for number, (name, inject) in enumerate(self.faults()):
-            commits = table.commits
+        for number in itertools.count():
+            commits = {each: each.commits for each in (table, tiered)}
             workload.await_commits("writer-1", "writer-2")
-            eventually(lambda before=commits: table.commits > before or any(each.done() for each in writers), "a commit to the table")
+            eventually(lambda before=commits: all(each.commits > count for each, count in before.items()) or any(each.done() for each in writers),
+                       "commits to the table and the tiered topics")
             for writer in filter(concurrent.futures.Future.done, writers):
                 writer.result()
-            if number >= 5 and time.monotonic() > end:
+            if number >= ROUNDS_MIN and time.monotonic() > end:
                 return number
-            victim = self.chance.choice(list(self.cluster.brokers.values()))
-            print(f"{number + 1}: {name} (broker {victim.id}), {end - time.monotonic():.0f} s left", flush=True)
+            print(f"round {number + 1}, {end - time.monotonic():.0f} s left", flush=True)
             self.set_queue_format("compact" if number % 4 == 2 else "rocketmq")
             self.scattered.write_half_a_tail()
-            inject(victim)
-            if number % 3 == 1:
-                self.source.kill_and_restart()
-            repair(self.cluster)
+            if HAS_FAULTS:
+                self.faults.inject(number, self.source.kill_and_restart)
+            else:
+                time.sleep(QUIET_ROUND_SECONDS)
             self.await_health()
             table.check_replicas()
             tiered.check_replicas()
@@ -215,53 +192,70 @@ class Soak(unittest.TestCase):
         self.scattered.check()
         self.assertEqual(admin.delete(SCATTERED), 0)
 
+    def prepare_random_runs(self):
+        site = self.enterContext(contextlib.closing(Site(CLUSTER_ID, self.cluster.brokers.values(), self.bucket, self.source.port)))
+        self.on_cluster = ClusterRun(site, SEED, self.report)
+        self.on_single = self.enterContext(contextlib.closing(SingleRun(self.directory, self.source.port, SEED, HAS_FAULTS, self.report)))
+        self.faults = OverlappingFaults(self.cluster, self.disks, self.on_cluster, SEED, self.await_health)
+
     def soak(self):
-        table, moves = CompactedTable(self.ports, SEED), DirectoryMoves(self.cluster.brokers.values(), SEED, self.stopped)
-        tiered = TieredLog(self.ports, SEED, self.bucket)
+        table, moves = CompactedTable(self.ports, SEED, self.writers_stopped), DirectoryMoves(self.cluster.brokers.values(), SEED, self.stopped)
+        tiered = TieredLog(self.ports, SEED, self.bucket, self.writers_stopped)
         self.scattered = ScatteredLoad(self.ports, TIERED | {"local.retention.bytes": 200_000})
         self.services.subscribe()
-        with Workload(self.ports, SEED) as workload, contextlib.closing(ShareWorkload(self.ports, SEED, SHARE_PRODUCE_SECONDS, BACKOFF_MS)) as share_group, \
-                contextlib.closing(ScheduleWorkload(self.ports, SEED, SCHEDULE_PRODUCE_SECONDS)) as schedule, concurrent.futures.ThreadPoolExecutor(7) as pool:
+        with Workload(self.ports, SEED, SlowEvent()) as workload, \
+                contextlib.closing(ShareWorkload(self.ports, SEED, SHARE_PRODUCE_SECONDS, BACKOFF_MS)) as share_group, \
+                contextlib.closing(ScheduleWorkload(self.ports, SEED, SCHEDULE_PRODUCE_SECONDS)) as schedule, concurrent.futures.ThreadPoolExecutor(9) as pool:
             writers = [pool.submit(table.run), pool.submit(self.source.run), pool.submit(self.write_expiring_records),
-                       pool.submit(keep_rebalancing, self.ports, EXPIRING, 3, self.stopped), pool.submit(moves.run), pool.submit(tiered.run),
-                       pool.submit(self.services.run)]
+                       pool.submit(keep_rebalancing, self.ports, EXPIRING, 3, self.writers_stopped), pool.submit(moves.run), pool.submit(tiered.run),
+                       pool.submit(self.services.run), pool.submit(self.on_cluster.run, self.stopped), pool.submit(self.on_single.run, self.stopped)]
             try:
-                count = self.inject_faults(workload, table, tiered, writers)
+                count = self.run_rounds(workload, table, tiered, writers)
                 eventually(lambda: len(moves.completed) == len(LAYOUTS), "a completed move on every broker")
                 eventually(lambda: self.services.revocations, "a revoked token")
             finally:
-                table.stop()
-                tiered.stop()
-                self.source.stop()
+                self.writers_stopped.set()
                 self.stopped.set()
             for writer in writers:
                 writer.result()
+            self.on_single.site.stop_and_verify()
             self.assertEqual(share_group.finish(deposed_leaders_serve=True)[:20], [])
             self.assertEqual(schedule.finish()[:20], [])
         self.assertEqual(findings(workload.history)[:20], [])
         table.check_replicas()
         tiered.check_replicas()
         self.check_scattered_uploads()
+        self.on_cluster.start_over()  # the mirror may have created a deleted topic again
         tiered.delete_topics()
         self.source.promote(self.ports)
         eventually(lambda: table.stored_records() < table.committed_records, "every replica to be compacted")
         for port in self.ports:
             eventually(lambda of=port: sum(each["partition_size"] for each in Admin(of).stored(EXPIRING).values()) == 0, "the large records to expire")
-        print(f"counted: {count} faults, {len(workload.history.transactions)} transactions, {table.commits} commits to the compacted table, "
+        print(f"counted: {count} rounds, {len(workload.history.transactions)} transactions, {table.commits} commits to the compacted table, "
               f"{tiered.commits} to the tiered topics, {self.source.rounds} mirrored transactions, "
               f"{moves.completed.total()} completed moves between directories, {self.services.revocations} revoked tokens")
 
     def test_every_replica_serves_exactly_what_was_committed(self):
         print(f"BRAID_SEED={SEED}", flush=True)
         self.source.start()
-        with Cluster(0, tiering_settings(self.bucket, 200) | SETTINGS | self.source.cluster_settings, partitionable=True) as self.cluster:
+        with Cluster(0, tiering_settings(self.bucket, INTERVAL_MS) | SETTINGS | self.source.cluster_settings, partitionable=HAS_FAULTS) as self.cluster:
             self.start_brokers()
             self.source.check_replicas(self.ports)
-            self.soak()
+            self.prepare_random_runs()
+            try:
+                self.soak()
+            except Exception as failure:
+                self.report(repr(failure))
+                raise
+            finally:
+                print(f"faults of the cluster: {listed(self.faults.counts)}", f"on the cluster: {listed(self.on_cluster.counts)}",
+                      f"on the single broker: {listed(self.on_single.counts)}", sep="\n")
+            print(f"counted: {self.faults.counts.total()} faults, {(self.on_cluster.counts + self.on_single.counts).total()} random operations")
             for broker in self.cluster.brokers.values():
                 self.assertEqual(broker.stop(), 0)
                 verified = run("inspect", "verify", broker.settings["log.dirs"])
                 self.assertEqual(verified.returncode, 0, verified.stdout + verified.stderr)
+        self.assertFalse(self.findings)
 
 
 if __name__ == "__main__":

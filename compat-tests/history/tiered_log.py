@@ -16,21 +16,18 @@ CONFIGS = TIERED | {"remote.upload.ms": 300, "local.retention.bytes": 2000, "min
 
 
 class TieredLog:
-    """run() writes until stop(). Two producers overlap, so that uploads end inside transactions."""
+    """run() writes until `stopped` is set. Two producers overlap, so that uploads end inside transactions."""
 
-    def __init__(self, ports: Sequence[int], seed: int, bucket: pathlib.Path) -> None:
+    def __init__(self, ports: Sequence[int], seed: int, bucket: pathlib.Path, stopped: threading.Event) -> None:
         self.commits = 0
         self._ports, self._chance, self._bucket = ports, random.Random(seed), bucket
         self._expected: list[str] = []
         self._starts = dict.fromkeys(TOPICS, 0)
         self._checked: tuple[dict[str, int], int] = (dict(self._starts), 0)  # the log ends and the number of values at the last check
-        self._between_transactions, self._stopped = threading.Lock(), threading.Event()
+        self._between_transactions, self._stopped = threading.Lock(), stopped
         self._session = Session(*ports)
         for topic, mode in TOPICS.items():
             self._session.create(topic, 1, {**CONFIGS, "replication.mode": mode}, len(ports))
-
-    def stop(self) -> None:
-        self._stopped.set()
 
     def run(self) -> None:
         with self._between_transactions:

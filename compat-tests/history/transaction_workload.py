@@ -21,14 +21,14 @@ PATIENT_MS = 600_000
 
 
 class Workload:
-    """The clients run while the `with` block does."""
+    """The clients run while the `with` block does. They pause by waiting for the event `stop`."""
 
-    def __init__(self, ports, seed):
+    def __init__(self, ports, seed, stop=None):
         self.history = TransactionHistory(clustered=len(ports) > 1, stable_offsets={partition: [] for partition in ALL})
         self.retried_ends = 0  # EndTxn requests that met a fault
         self._ports, self._seed, self._numbers = ports, seed, itertools.count()
         self._commits = collections.Counter()
-        self._stop, self._ending = threading.Event(), threading.Event()
+        self._stop, self._ending = stop or threading.Event(), threading.Event()
         self._config = {"bootstrap.servers": ",".join(f"127.0.0.1:{port}" for port in ports), "reconnect.backoff.ms": 20, "reconnect.backoff.max.ms": 100,
                         "log_level": 0}
         self._clients = []
