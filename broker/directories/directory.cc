@@ -19,6 +19,19 @@ namespace asio = boost::asio;
 
 namespace {
 
+constexpr const char* kUnwritableProblem = "the disk accepts no writes";
+
+/// A directory without space opens, but fails again at once, which would use up its openings. It blocks.
+bool is_still_without_space(storage::FileSystem& files) {
+  constexpr std::uint64_t kProbeBytes = std::uint64_t{1} << 20;
+  const auto allocate = [&files]() -> protocol::Result<void> {
+    TRY(const auto file, files.open("space-probe", {.mode = storage::OpenMode::kCreate}));
+    TRY_DO(files.remove_file("space-probe"));
+    return file->allocate(0, kProbeBytes);
+  };
+  return storage::is_disk_full(allocate());
+}
+
 /// A directory that the ledger does not list was either given up, or added after the backup from which the metadata
 /// directory was restored. The partitions of one that was given up have been created anew.
 std::string objection_to_unrecorded(const Directory::Context& context, const storage::LogStore& store) {
@@ -62,7 +75,7 @@ void Directory::start_store() {
       give_up("the disk is hung");
     } else if (is_in_state(DiskState::kUnwritable) && context_.metadata.clustered()) {
       // On a single broker a disk without any space still serves reads, which nobody could take over.
-      give_up("the disk accepts no writes");
+      give_up(kUnwritableProblem);
     }
   });
   if (cleans_) start_cleaning();
@@ -73,9 +86,15 @@ asio::awaitable<void> Directory::run() {
   Backoff backoff(kDirectoryCheckInterval, kDirectoryRetryIntervalMax);
   while (monitors_.size() < kDirectoryOpeningsMax && !lane.failed()) {
     SurveyedDirectory found;
-    const auto survey = [&] { found = context_.opened.survey_again(path_); };
+    bool lacks_space = entry().problem == kUnwritableProblem;
+    const auto survey = [&] {
+      found = context_.opened.survey_again(path_);
+      lacks_space = lacks_space &&
+                    context_.opened.identify_record(path_) == protocol::Result<FileIdentity>(opened_->record_file) &&
+                    is_still_without_space(*opened_->data->files);
+    };
     co_await thread_->finish(lane.loop(), survey);
-    std::string problem = objection(found);
+    std::string problem = lacks_space ? kUnwritableProblem : objection(found);
     const bool is_candidate = problem.empty();
     if (is_candidate) problem = co_await open(std::move(found));
     tried_ = true;

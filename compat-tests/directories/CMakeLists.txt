@@ -11,5 +11,5 @@ braid_python_test(directories.full_disk_slow full_disk_test.py ARGS FilledByReco
 braid_python_test(directories.hung_reads hung_reads_test.py ARGS OnCommitLog)
 braid_python_test(directories.hung_reads_partition_layout hung_reads_test.py ARGS OnPartitionLayout FULL)
 braid_python_test(directories.cluster cluster_test.py ARGS OnCommitLog OnPartitionLayout FullDirectory)
-braid_python_test(directories.cluster_hung cluster_test.py ARGS HungDirectory FULL)
+braid_python_test(directories.cluster_hung cluster_test.py ARGS HungDirectory DirectoryOverQuota FULL)
 braid_python_test(directories.kafka_tools kafka_tools_test.py FULL)

@@ -2,6 +2,7 @@
 
 import contextlib
 import shutil
+import time
 import unittest
 
 from harness import log_dirs
@@ -131,6 +132,18 @@ class FullDirectory(ThreeBrokers):
     def test_so_does_a_full_metadata_directory(self):
         self.layout = "partition"
         self.check_full_directory(metadata_in_second=True)
+
+
+class DirectoryOverQuota(ThreeBrokers):
+    def test_it_is_opened_again_only_when_it_has_space(self):
+        self.start()
+        self.faults.begin("over-quota")
+        eventually(lambda: not Admin(self.broker.port).produce("alone") and "accepts no writes" in self.broker.log(), "the directory to go offline")
+        openings = self.broker.log().count("a data directory is online")
+        time.sleep(3)
+        self.assertEqual(self.broker.log().count("a data directory is online"), openings)
+        self.faults.end("over-quota")
+        eventually(lambda: self.broker.log().count("a data directory is online") > openings, "the directory to return")
 
 
 class HungDirectory(ThreeBrokers):
