@@ -169,13 +169,7 @@ bool LogCleaner::may_expire(const storage::PartitionKey& key, storage::Offset en
   const Partition* const partition = find(key);
   const RemotePartition* const remote = partition != nullptr ? partition->remote() : nullptr;
   if (remote == nullptr || !remote->has_records() || end <= remote->start) return true;
-  if (partition->is_writable())
-    return approvals_->admit({key.topic, key.queue.value}, end, lane_.clock().now(), retention_interval_);
-  // A leader keeps the records until it has read their objects.
-  const auto image = metadata_.image();
-  const TopicImage* const topic = image->find(key.topic);
-  const PartitionState* const state = topic != nullptr ? topic->partitions.find(key.queue.value) : nullptr;
-  return state != nullptr && state->leader != kNoBroker && state->leader != image->node_id;
+  return approvals_->admit({key.topic, key.queue.value}, end, lane_.clock().now(), retention_interval_);
 }
 
 storage::CompactionConstraints LogCleaner::constraints(const storage::PartitionKey& key, storage::Offset begin,

@@ -3,7 +3,9 @@
 import contextlib
 import os
 import pathlib
+import shutil
 import tempfile
+import time
 import unittest
 
 from harness import cluster_calls, partition_calls
@@ -11,6 +13,7 @@ from harness.broker import TEST_DEFAULTS, eventually, run
 from harness.cluster import Cluster, ClusterBroker
 from harness.cluster_admin import Admin
 from harness.config_calls import TOPIC
+from harness.disks import small_disk
 from harness.http_pages import Page
 from harness.records_on_the_wire import record_batch
 from harness.tiered_topics import TIERED, await_remote_only, bucket_files, special_offsets, tiering_settings
@@ -71,6 +74,25 @@ class Replicas(TieringCase):
                 self.assertEqual(self.session(third).values(mode), list("cd"))
                 self.assertEqual(Admin(third.port).delete(mode), 0)
             eventually(lambda: not bucket_files(self.bucket), "the bucket to be empty")
+
+    @unittest.skipUnless(FULL, "it starts a cluster of its own")
+    def test_a_follower_with_a_nearly_full_disk_drops_only_what_it_can_read_back(self):
+        disk = self.enterContext(small_disk(400))
+        with Cluster(2, tiering_settings(self.bucket), {2: {"log.dirs": disk / "data"}}) as cluster:
+            leader, follower = cluster.brokers.values()
+            eventually(lambda: cluster_calls.create(leader, "t", [1, 2], TIERED | {"local.retention.bytes": -2}) == 0, "feature level 4")
+            self.write(leader, "t", "a")
+            session = self.session(leader)
+            eventually(lambda: special_offsets(session, "t")[3] == 0, "the upload")
+            stored, = self.bucket.rglob("*.records")
+            away = stored.rename(self.directory / "away")
+            with open(disk / "ballast", "wb") as ballast:
+                os.posix_fallocate(ballast.fileno(), 0, shutil.disk_usage(disk).free - (60 << 20))
+            time.sleep(3)
+            self.assertGreater(Admin(follower.port).stored("t")[0]["partition_size"], 0)
+            away.rename(stored)
+            await_remote_only(follower.port, "t")
+            self.assertGreater(Admin(leader.port).stored("t")[0]["partition_size"], 0)
 
     @unittest.skipUnless(FULL, "it starts a cluster of its own")
     def test_a_follower_serves_the_remote_records_to_its_rack(self):

@@ -75,7 +75,7 @@ bool is_as_surveyed(JobCluster& cluster, const MetadataImage& image, const Adopt
   const TopicImage* const topic = image.find(uploads.topic);
   if (topic == nullptr || topic->settings->tiering == nullptr) return false;
   const RemoteTopic* const remote = topic->settings->remote.get();
-  if (remote != nullptr && remote->generation != uploads.generation && remote->partitions.size() > 0) return false;
+  if (remote != nullptr && remote->generation != uploads.generation && has_uploads(*remote)) return false;
   const RemotePartition current = remote_state_of(*topic, uploads.own.index);
   if (current.manifest != uploads.own.manifest || current.start != uploads.own.start) return false;
   return step.action != AdoptionAction::kContinue ||

@@ -212,6 +212,20 @@ TEST_P(AdoptionOnBackup, ATopicWithoutAnUploadInTheBackupTakesTheLaterGeneration
   EXPECT_EQ(tiered.remote("u").end.value, 4);
 }
 
+TEST_P(AdoptionOnBackup, DeletingRecordsOfATopicWithoutAnUploadDoesNotHideTheLaterGeneration) {
+  tiered.create({{"remote.upload.ms", "9999999999999"}}, "u");
+  tiered.append(2, 20, "u");
+  tiered.back_up();
+  ASSERT_TRUE(tiered.alter({{"remote.upload.ms", "0"}}, "u").ok());
+  tiered.append(3, 20, "u");
+  ASSERT_TRUE(tiered.uploads_all("u") && tiered.saves_topics());
+  tiered.restart_on_backup();
+  tiered.partition("u").request_start(storage::Offset{2});
+  ASSERT_TRUE(tiered.eventually([&] { return tiered.remote("u").start.value == 2; }));
+  EXPECT_TRUE(mentions(adopt(), R"("start_offset":2,"end_offset":5,"action":"continue")"));
+  EXPECT_EQ(tiered.remote("u").start.value, 2);
+}
+
 TEST_P(AdoptionOnBackup, LaterTopicsAndPartitionsAreNamedAndCanBeKept) {
   const auto grow = [&] { tiered.commit(records_of_topic(topic_of(tiered.node(), "t")->id, "t", 2, {})); };
   grow();
@@ -266,6 +280,28 @@ TEST_P(AdoptionOnBackup, LaterUploadsAreNoticedWithoutAnUpload) {
   upload_separately(1);
   tiered.restart_on_backup();
   EXPECT_TRUE(stops());
+}
+
+TEST_P(AdoptionOnBackup, RestartsDuringAnOutageDoNotHideALaterRetention) {
+  ASSERT_TRUE(tiered.alter({{"retention.bytes", "99999"}}).ok());
+  tiered.back_up();
+  ASSERT_TRUE(tiered.alter({{"retention.bytes", "-1"}}).ok() && tiered.saves_topics());
+  tiered.bucket().begin_outage();
+  tiered.restart_on_backup();
+  resume_uploads();
+  tiered.restart();
+  tiered.bucket().end_outage();
+  EXPECT_TRUE(stops());
+}
+
+TEST_P(AdoptionOnBackup, LaterObjectsWithoutManifestsAreAConflictWithTheirOffsets) {
+  upload_separately(3);
+  tiered.restart_on_backup();
+  ASSERT_TRUE(stops());
+  for (const std::string& key : tiered.bucket().keys(manifests_folder(tiered.folder()))) tiered.bucket().erase(key);
+  EXPECT_TRUE(mentions(adopt(), R"("start_offset":10,"end_offset":15,"action":"conflict")"));
+  EXPECT_TRUE(mentions(adopt(Discard::kConflicting), R"("action":"discard")"));
+  expect_history(12, 12);
 }
 
 }  // namespace

@@ -11,6 +11,7 @@
 #include "broker/partition/remote/commit_rules.h"
 #include "broker/tiering/admin/restore_journal.h"
 #include "broker/tiering/manifest/manifest_builder.h"
+#include "broker/tiering/manifest/recovery.h"
 #include "broker/tiering/manifest/stored_partition.h"
 #include "broker/tiering/rules/limits.h"
 #include "broker/tiering/service/log_comparison.h"
@@ -20,13 +21,13 @@
 namespace braid::broker {
 namespace {
 
-/// A topic that has committed nothing to its own generation can change to that of the catalog.
+/// A topic that has uploaded nothing to its own generation can change to that of the catalog.
 Outcome<UploadRelation> relation_of_topic(const RemoteJob& job, const MetadataImage& image, const SavedTopic& saved) {
   const TopicImage* const topic = image.find(saved.name);
   if (topic == nullptr) return UploadRelation::kMissingTopic;
   const RemoteTopic* const remote = topic->settings->remote.get();
   if (topic->id == saved.id && topic->settings->tiering != nullptr &&
-      (remote == nullptr || remote->generation == saved.generation || remote->partitions.size() == 0))
+      (remote == nullptr || remote->generation == saved.generation || !has_uploads(*remote)))
     return UploadRelation::kContinues;
   TRY(const auto result, to_outcome(RestoreJournal(job.store, job.cluster_id).load_result(*topic)));
   return result && result->source_generation == saved.generation ? UploadRelation::kRestored
@@ -41,7 +42,7 @@ void add_partitions_to_survey(const RemoteJob& job, const MetadataImage& image, 
   const std::string folder = generation_folder(job.cluster_id, saved.id, saved.generation);
   for (std::int32_t index = 0; index < count; ++index) {
     LaterUploads each{saved.name, saved.id, saved.generation, partition_folder(folder, index), {index}, relation};
-    if (remote != nullptr && remote->generation == saved.generation) each.own = remote_state_of(*topic, index);
+    if (remote != nullptr) each.own = remote_state_of(*topic, index);
     if (topic != nullptr && index >= topic->partition_count) each.relation = UploadRelation::kMissingPartition;
     partitions.push_back(std::move(each));
   }
@@ -140,6 +141,26 @@ ObjectResult<> examine_later_manifest(const RemoteJob& job, const MetadataImage&
   return {};
 }
 
+/// Finds later uploads whose manifests are lost. Objects that are only one step ahead may be left from a crash.
+ObjectResult<> survey_later_objects(const RemoteJob& job, const MetadataImage& image, LaterUploads& uploads) {
+  const std::int64_t known =
+      uploads.writers.empty() ? uploads.own.manifest.sequence + 1 : uploads.own.manifest.sequence;
+  const auto is_later = [&](const ObjectName& name) {
+    return name.upload.sequence > known && name.end > uploads.own.end && is_later_manifest(image, name.upload, uploads);
+  };
+  TRY(const std::vector<FoundObject> found, find_objects(job.store, uploads.folder, is_later));
+  for (const FoundObject& each : found) {
+    uploads.sequence_max = std::max(uploads.sequence_max, each.name.upload.sequence);
+    if (std::ranges::count(uploads.writers, each.name.upload.writer) == 0)
+      uploads.writers.push_back(each.name.upload.writer);
+  }
+  if (found.empty()) return {};
+  if (uploads.later.manifest.empty()) uploads.later.manifest = found.back().name.upload;
+  uploads.first = uploads.own.end;
+  uploads.later.end = found.back().name.end;
+  return {};
+}
+
 ObjectResult<> survey_later_uploads(const RemoteJob& job, const MetadataImage& image, LaterUploads& uploads) {
   TRY(const std::vector<UploadId> manifests, list_manifests(job.store, uploads.folder));
   for (const UploadId& manifest : manifests) {
@@ -149,13 +170,20 @@ ObjectResult<> survey_later_uploads(const RemoteJob& job, const MetadataImage& i
     if (uploads.writers.empty()) uploads.later.manifest = manifest;
     if (std::ranges::count(uploads.writers, manifest.writer) == 0) uploads.writers.push_back(manifest.writer);
   }
+  TRY_DO(survey_later_objects(job, image, uploads));
   if (uploads.writers.empty()) {
     uploads.relation = UploadRelation::kNone;
     return {};
   }
+  const storage::Offset objects_end = uploads.later.end;
   if (ObjectResult<> examined = examine_later_manifest(job, image, uploads); examined.has_error()) {
     if (!is_object_loss(examined.error())) return examined;
     uploads.reason = examined.error().message;
+  }
+  if (uploads.reason.empty() && uploads.sequence_max - 1 > uploads.later.manifest.sequence &&
+      objects_end > uploads.later.end) {
+    uploads.reason = "their last manifests are lost";
+    uploads.later.end = objects_end;
   }
   if (uploads.relation == UploadRelation::kContinues && !uploads.reason.empty())
     uploads.relation = UploadRelation::kConflicts;
@@ -163,6 +191,10 @@ ObjectResult<> survey_later_uploads(const RemoteJob& job, const MetadataImage& i
 }
 
 }  // namespace
+
+bool has_uploads(const RemoteTopic& remote) {
+  return std::ranges::any_of(remote.partitions, [](const auto& state) { return !state->manifest.empty(); });
+}
 
 bool is_running_writer(const MetadataImage& image, WriterId writer) {
   const RemoteWriter* const known = image.tiering->writers.find(writer).get();
@@ -216,10 +248,16 @@ ObjectResult<RemotePartition> supersede_uploads(const RemoteJob& job, const Late
   std::vector<ManifestEntry> objects;
   if (own.has_records()) {
     const ManifestLoader load = caching_manifest_loader(job.store);
-    const UploadId& list = uploads.has_own_manifest ? own.manifest : uploads.later.manifest;
-    TRY(const ManifestTree tree, open_manifest_tree(uploads.folder, list, load));
-    TRY(objects, objects_of(tree, own.start));
-    head.start = std::clamp(tree.root->start, own.start, own.end);
+    const auto tree =
+        open_manifest_tree(uploads.folder, uploads.has_own_manifest ? own.manifest : uploads.later.manifest, load);
+    if (tree.has_error() && !is_object_loss(tree.error())) return tree.error();
+    if (tree.has_value()) {
+      TRY(objects, objects_of(*tree, own.start));
+      head.start = std::clamp(tree->root->start, own.start, own.end);
+    } else {
+      TRY(StoredLog stored, load_stored_log(job.store, uploads.folder));
+      objects = std::move(stored.objects);
+    }
     std::erase_if(objects, [&](const ManifestEntry& each) { return each.end <= head.start || each.end > own.end; });
     if ((objects.empty() ? head.start : objects.back().end) != own.end)
       return object_error(ObjectErrorCause::kNotFound, "read", manifest_key(uploads.folder, own.manifest),

@@ -30,7 +30,5 @@ inline constexpr int kCatalogPollsMax = 50;
 inline constexpr std::int64_t kCatalogPollMs = 100;
 /// An adoption looks for the last record of a log below this many transaction markers.
 inline constexpr std::int64_t kTrailingMarkersMax = 4096;
-/// A job remembers this many objects whose reads have failed.
-inline constexpr std::size_t kFailingObjectsMax = 100'000;
 
 }  // namespace braid::broker

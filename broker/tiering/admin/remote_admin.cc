@@ -14,10 +14,10 @@
 #include "broker/runtime/timer.h"
 #include "broker/tiering/admin/adoption.h"
 #include "broker/tiering/admin/bucket_reports.h"
-#include "broker/tiering/admin/isolating_store.h"
 #include "broker/tiering/admin/limits.h"
 #include "broker/tiering/admin/restore.h"
 #include "broker/tiering/admin/verification.h"
+#include "broker/tiering/service/isolating_store.h"
 #include "broker/tiering/store/retrying_store.h"
 #include "storage/errors.h"
 

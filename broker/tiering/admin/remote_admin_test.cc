@@ -390,5 +390,30 @@ TEST_F(RemoteAdminTest, AGroupDoesNotSkipInputWhoseOutputWasNotUploaded) {
   EXPECT_TRUE(source.eventually([&] { return planned_offset(false) == 8; }));
 }
 
+TEST_F(RemoteAdminTest, ObjectsBeyondAHoleAfterTheLastManifestAreRestoredAndTheHoleIsNamed) {
+  copy_bucket();
+  upload_separately(2);
+  const std::string last = key_in_folder(source.folder(), source.objects().back().name());
+  target.bucket().set(last, source.bucket().find(last).value_or(protocol::Bytes()));
+  EXPECT_TRUE(mentions(run_job(target, {Action::kVerify}), "problem: nothing was verified"));
+  EXPECT_TRUE(mentions(run_job(target, {Action::kVerify, source_id()}),
+                       "problem: t-0: no readable object has the offsets 40 to 40"));
+  EXPECT_TRUE(mentions(restore(), "problem: topic 't': the offsets 40 to 40 are lost"));
+  EXPECT_TRUE(mentions(restore({.skips_lost = true}), R"("end_offset":42)"));
+}
+
+TEST_F(RemoteAdminTest, ASecondTopicWithTheSameNameIsReportedAndCanBeChosenByItsId) {
+  TieredNode successor{TestNode::Settings{{"cluster.id", source_id()}}};
+  successor.create();
+  ASSERT_TRUE(successor.saves_topics());
+  copy_bucket();
+  for (const std::string& key : successor.bucket().keys())
+    if (auto content = successor.bucket().find(key)) target.bucket().set(key, *std::move(content));
+  EXPECT_TRUE(mentions(restore({.is_dry_run = true}), "has a second topic 't'"));
+  EXPECT_TRUE(
+      mentions(restore({.topics = {protocol::to_text(topic_of(source.node(), "t")->id)}}), R"("end_offset":40)"));
+  EXPECT_TRUE(mentions(run_job(target, {Action::kVerify}), "topic 't' of 'the source' is not restored here"));
+}
+
 }  // namespace
 }  // namespace braid::broker::remote_admin_test

@@ -98,6 +98,7 @@ class Restore {
       const SavedTopic& saved = *source.topic;
       topics_.push_back({.source = source, .record = {job_.request.source, saved.id, saved.generation, saved.name}});
     }
+    warn_of_topics_with_same_names(selected);
     add_uncovered_topics(catalogs_.front(), report_);
     for (const Catalog& catalog : catalogs_) {
       if (!catalog.unreadable_topics.empty())
@@ -106,6 +107,21 @@ class Restore {
         report_.problems.push_back("the offsets of some groups are older or missing: " + message);
     }
     return {};
+  }
+
+  /// A cluster id that was used again has several catalogs.
+  void warn_of_topics_with_same_names(const std::vector<SourceTopic>& selected) {
+    std::map<std::string_view, const SavedTopic*> by_name;
+    for (const SourceTopic& source : selected) by_name[source.topic->name] = source.topic;
+    for (const Catalog& catalog : catalogs_) {
+      for (const SavedTopic& other : catalog.saved.topics) {
+        if (by_name[other.name] == nullptr || by_name[other.name] == &other) continue;
+        report_.warnings.push_back(
+            fmt::format("the source has a second topic '{}', which is not restored. To restore that one in another "
+                        "cluster, give its id instead of the name: {}",
+                        excerpt(other.name), protocol::to_text(other.id)));
+      }
+    }
   }
 
   /// Of its own catalog, a cluster restores only the topics that were created after the backup on which it runs. One

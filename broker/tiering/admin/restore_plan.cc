@@ -74,6 +74,14 @@ std::string SourceTopic::folder(std::int32_t partition) const {
 Outcome<std::vector<SourceTopic>> select_source_topics(const std::vector<Catalog>& catalogs,
                                                        const std::vector<std::string>& names) {
   std::map<std::string_view, SourceTopic> by_name;
+  std::set<std::string> wanted(names.begin(), names.end());
+  for (const Catalog& catalog : catalogs) {
+    for (const SavedTopic& topic : catalog.saved.topics) {
+      if (wanted.erase(protocol::to_text(topic.id)) == 0) continue;
+      by_name.try_emplace(topic.name, SourceTopic{&catalog, &topic});
+      wanted.insert(topic.name);
+    }
+  }
   for (const Catalog& catalog : catalogs) {
     for (const SavedTopic& topic : catalog.saved.topics) by_name.try_emplace(topic.name, SourceTopic{&catalog, &topic});
     for (const SavedTopic& view : catalog.saved.topics) {
@@ -81,7 +89,7 @@ Outcome<std::vector<SourceTopic>> select_source_topics(const std::vector<Catalog
       if (source != by_name.end() && source->second.catalog == &catalog) source->second.views.push_back(&view);
     }
   }
-  for (const std::string& name : names) {
+  for (const std::string& name : wanted) {
     const auto found = by_name.find(name);
     if (found == by_name.end())
       return Failure{
@@ -89,10 +97,10 @@ Outcome<std::vector<SourceTopic>> select_source_topics(const std::vector<Catalog
     if (const std::string source = found->second.topic->view_source(); !source.empty())
       return Failure{fmt::format("'{}' is a view, which comes with its source '{}'", name, source)};
   }
-  const std::set<std::string_view> wanted(names.begin(), names.end());
   std::vector<SourceTopic> selected;
   for (const auto& [name, source] : by_name)
-    if (source.topic->view_source().empty() && (wanted.empty() || wanted.contains(name))) selected.push_back(source);
+    if (source.topic->view_source().empty() && (wanted.empty() || wanted.contains(source.topic->name)))
+      selected.push_back(source);
   return selected;
 }
 

@@ -23,8 +23,8 @@ struct SourceTopic {
   std::string folder(std::int32_t partition) const;
 };
 
-/// The topics with these names, or all, sorted by name. If several catalogs have a name, the first counts. Fails if one
-/// is missing.
+/// The topics with these names or ids, or all, sorted by name. If several catalogs have a name, the first counts. Fails
+/// if one is missing.
 Outcome<std::vector<SourceTopic>> select_source_topics(const std::vector<Catalog>& catalogs,
                                                        const std::vector<std::string>& names);
 

@@ -44,13 +44,20 @@ Outcome<Catalog> load_catalog_of(const MetadataImage& image, const RemoteJob& jo
 Outcome<> check_own_catalog(const RemoteJob& job, RemoteReport& report) {
   Catalog catalog;
   std::vector<std::string> missing;
+  StoreIdentity identity;
   do {
     TRY(const auto image, job.cluster.image());
     TRY(catalog, load_catalog_of(*image, job));
+    identity = image->tiering->store;
     missing = topics_missing_from(catalog, *image, job);
   } while (!missing.empty() && job.pause());
   if (catalog.store != nullptr) add_uncovered_topics(catalog, report);
   std::vector<std::string> findings = catalog.unreadable_offsets;
+  if (identity.marked_by != 0) {
+    const auto marker = job.store.get(store_marker_key(job.cluster_id, identity.id, identity.marked_by), {0, 1});
+    if (marker.has_error())
+      findings.push_back("brokers that restart will not recognize the store: " + marker.error().message);
+  }
   if (!catalog.unreadable_topics.empty()) findings.push_back(catalog.unreadable_topics);
   for (const std::string& name : missing)
     findings.push_back(fmt::format("the catalog in the bucket lacks topic '{}', or part of it", name));
@@ -72,7 +79,10 @@ Outcome<> warn_of_unrestored_topics(const RemoteJob& job, const MetadataImage& i
   for (const auto& [source, topics] : restored) {
     const Outcome<std::vector<Catalog>> catalogs = load_source_catalogs(job, source, CatalogParts::kTopics);
     if (catalogs.has_error()) continue;  // it has been deleted, and this cluster does not need it
-    for (const SavedTopic& saved : catalogs->front().saved.topics) {
+    std::vector<SavedTopic> all;
+    for (const Catalog& catalog : *catalogs)
+      all.insert(all.end(), catalog.saved.topics.begin(), catalog.saved.topics.end());
+    for (const SavedTopic& saved : all) {
       if (saved.view_source().empty() && !topics.contains(saved.id) && image.find(saved.id) == nullptr)
         report.warnings.push_back(
             fmt::format("topic '{}' of '{}' is not restored here; deleting that cluster's folder deletes its records",
@@ -80,6 +90,29 @@ Outcome<> warn_of_unrestored_topics(const RemoteJob& job, const MetadataImage& i
     }
   }
   return {};
+}
+
+/// A restore that failed before it began has left no trace, and a pass would suggest that its source can be deleted.
+Outcome<> report_no_tiered_topics(const RemoteJob& job, RemoteReport& report) {
+  TRY(const ObjectPage top, to_outcome(job.store.list({.recursive = false})));
+  const bool has_others = job.restore_store != nullptr ||
+                          std::ranges::count(top.folders, cluster_folder(job.cluster_id)) < std::ssize(top.folders);
+  (has_others ? report.problems : report.warnings)
+      .emplace_back("nothing was verified: this cluster has no tiered topics, and has restored none");
+  return {};
+}
+
+void check_stored_starts(const RemoteJob& job, const MetadataImage& image, RemoteReport& report) {
+  for (const auto& topic : image.tiered) {
+    if (topic->settings->remote == nullptr || !is_verified_topic(job, topic->name)) continue;
+    for (const auto& state : topic->settings->remote->partitions) {
+      if (state->swept_start <= state->manifest_start) continue;
+      report.problems.push_back(
+          fmt::format("{}-{}: the bucket takes no writes, so its manifest still lists the deleted records below offset "
+                      "{}. Until it does, a restore needs --skip-lost",
+                      topic->name, state->index, state->swept_start.value));
+    }
+  }
 }
 
 }  // namespace
@@ -94,10 +127,8 @@ Outcome<> check_restore_readiness(const RemoteJob& job, RemoteReport& report) {
                                excerpt(entry.name), excerpt(entry.source_cluster)));
   }
   TRY(const auto image, job.cluster.image());
-  if (image->tiered.size() == 0) {
-    report.warnings.emplace_back("nothing was verified: the bucket covers none of this cluster's topics");
-    return {};
-  }
+  if (image->tiered.size() == 0) return report_no_tiered_topics(job, report);
+  check_stored_starts(job, *image, report);
   if (image->tiering->foreign_writers > 0)
     report.problems.emplace_back(
         "the bucket is newer than this cluster's metadata, and uploads have stopped; see `braid remote adopt "

@@ -10,6 +10,7 @@
 #include "broker/tiering/admin/bucket_reports.h"
 #include "broker/tiering/admin/restore_readiness.h"
 #include "broker/tiering/format/object_reader.h"
+#include "broker/tiering/manifest/recovery.h"
 #include "broker/tiering/manifest/stored_partition.h"
 
 namespace braid::broker {
@@ -122,6 +123,21 @@ ObjectResult<> verify_listed_objects(const RemoteJob& job, const ManifestTree& t
   return missing;
 }
 
+/// A restore also takes the objects that follow the newest manifest.
+ObjectResult<> verify_unlisted_objects(const std::set<std::string>& intact, PartitionCheck& check) {
+  TRY(const StoredLog stored, load_stored_log(*check.store, check.folder));
+  if (stored.manifest_error.empty()) return {};
+  for (const OffsetGap& gap : stored.gaps)
+    check.problems.push_back(
+        fmt::format("no readable object has the offsets {} to {}", gap.begin.value, gap.end.value - 1));
+  for (const ManifestEntry& object : stored.objects) {
+    const std::string key = key_in_folder(check.folder, object.name());
+    if (!intact.contains(key) && object.upload.sequence > stored.head.upload.sequence)
+      TRY_DO(verify_object(*check.store, key, object.summary()));
+  }
+  return {};
+}
+
 void verify_partition(const RemoteJob& job, std::size_t threads, PartitionCheck& check) {
   std::set<std::string> intact;
   bool has_manifest = false;
@@ -137,6 +153,8 @@ void verify_partition(const RemoteJob& job, std::size_t threads, PartitionCheck&
       check.problems.push_back(fmt::format(
           "'{}' has objects but no manifest; its first upload is unfinished, or its manifests are lost", check.folder));
   }
+  if (verified.has_value() && has_manifest && !job.request.source.empty())
+    verified = verify_unlisted_objects(intact, check);
   ++job.progress.partitions_done;
   if (verified.has_value()) return;
   const ObjectError& error = verified.error();

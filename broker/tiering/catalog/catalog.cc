@@ -129,6 +129,10 @@ std::string store_folder(std::string_view cluster_id, const protocol::Uuid& stor
   return generation_folder(cluster_id, {}, store_id);
 }
 
+std::string store_marker_key(std::string_view cluster_id, const protocol::Uuid& store_id, WriterId writer) {
+  return fmt::format("{}{:016x}.store", store_folder(cluster_id, store_id), writer);
+}
+
 ObjectResult<std::vector<CatalogFile>> list_catalog(ObjectStore& store, const std::string& folder) {
   TRY(const ObjectPage page, list_objects(store, {.prefix = folder}, kCatalogListedKeysMax));
   std::vector<CatalogFile> files;

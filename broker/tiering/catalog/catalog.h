@@ -35,6 +35,8 @@ const CatalogFile* find_catalog_file(const std::vector<CatalogFile>& files, std:
 
 /// The folder of the store's marker. It also holds the catalog, which is thus deleted after the last tiered topic.
 std::string store_folder(std::string_view cluster_id, const protocol::Uuid& store_id);
+/// The marker holds the bytes of the id.
+std::string store_marker_key(std::string_view cluster_id, const protocol::Uuid& store_id, WriterId writer);
 
 /// The files below a folder, newest first.
 ObjectResult<std::vector<CatalogFile>> list_catalog(ObjectStore& store, const std::string& folder);

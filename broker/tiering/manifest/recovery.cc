@@ -25,7 +25,7 @@ ObjectResult<Manifest> load_readable_manifest(ObjectStore& store, const std::str
 ObjectResult<> describe_recovered_objects(ObjectStore& store, const std::string& folder, StoredLog& stored) {
   constexpr std::uint64_t kMultiplier = 0x9e3779b97f4a7c15;
   Manifest& head = stored.head;
-  head.upload.random += stored.manifest_error.empty() ? 2U : 3U;
+  head.upload.random += 2;  // a copy that skips objects adds 1
   head.totals = {};
   head.spanning.clear();
   if (stored.objects.empty()) {
@@ -57,11 +57,12 @@ ObjectResult<> add_later_objects(ObjectStore& store, const std::string& folder, 
            name.upload.leader_epoch >= head.upload.leader_epoch;
   };
   TRY(const std::vector<FoundObject> found, find_objects(store, folder, is_later));
+  if (found.empty()) return {};
   TRY(const std::vector<ManifestEntry> later, recover_entries(store, found));
-  storage::Offset end = head.end;
-  for (auto next = later.begin(); next != later.end() && next->begin == end; ++next)
-    end = stored.objects.emplace_back(*next).end;
-  if (end == head.end) return {};
+  stored.manifest_error = "no manifest lists the objects from offset " + std::to_string(head.end.value) + " on";
+  stored.gaps = find_gaps(later, head.end, found.back().name.end);
+  stored.objects.insert(stored.objects.end(), later.begin(), later.end());
+  ++stored.head.upload.random;  // a rebuilt list of the same objects has other ages
   return describe_recovered_objects(store, folder, stored);
 }
 

@@ -31,11 +31,11 @@ std::vector<OffsetGap> find_gaps(const std::vector<ManifestEntry>& objects, stor
 struct StoredLog {
   Manifest head = {};  // its entries do not count; its id is empty if there is neither a manifest nor an object
   std::vector<ManifestEntry> objects = {};
-  std::string manifest_error = {};   // why the list was rebuilt from the objects, if it was
-  std::vector<OffsetGap> gaps = {};  // in a rebuilt list
+  std::string manifest_error = {};   // set if some or all of the list comes from the objects
+  std::vector<OffsetGap> gaps = {};  // in that part
 };
 
-/// Reads the newest manifest, and adds later objects that continue it. If that manifest is lost, the objects themselves
+/// Reads the newest manifest, and adds the later objects. If that manifest is lost, the objects themselves
 /// give the list, and an earlier manifest the log start. Different results have different ids.
 ObjectResult<StoredLog> load_stored_log(ObjectStore& store, const std::string& folder);
 

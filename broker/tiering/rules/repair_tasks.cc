@@ -104,6 +104,7 @@ ObjectResult<CheckResult> run_check(const BucketPlace& place, const CheckPlan& p
     if (read.has_value()) {
       result.readable_end = object.end;
     } else if (!is_object_loss(read.error())) {
+      if (result.readable_end > plan.begin || result.lost) break;
       return read.error();
     } else {
       if (lost_objects++ == 0) result.loss = read.error().message;

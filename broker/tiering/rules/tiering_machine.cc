@@ -135,10 +135,12 @@ UpdatePlan TieringMachine::begin_expiry(const TieringFacts& facts) {
 
 CheckPlan TieringMachine::begin_check(const TieringFacts& facts) {
   begin(Task::kCheck);
-  if (const OffsetGap expiring = expiring_range(facts); !unchecked_from_)
-    return {facts.remote, expiring.begin, expiring.end, verified_end_};
-  return {
-      facts.remote, std::max({facts.local_start, facts.remote.start, *unchecked_from_}), facts.remote.end, {}, true};
+  // If the new objects cannot be read either, a further upload would not help.
+  const bool replaces_unreadable = checks_.has_failed && !has_repaired_;
+  const OffsetGap expiring = expiring_range(facts);
+  if (!unchecked_from_) return {facts.remote, expiring.begin, expiring.end, verified_end_, false, replaces_unreadable};
+  const storage::Offset from = std::max({facts.local_start, facts.remote.start, *unchecked_from_});
+  return {facts.remote, from, facts.remote.end, {}, true, replaces_unreadable};
 }
 
 // A full bucket takes no manifest. The committed start then suffices, although the last manifest lists what is deleted.
@@ -157,6 +159,7 @@ void TieringMachine::updated(RemoteUpdate update, ManifestPointer manifest) {
   manifest_ = std::move(manifest);
   has_looked_ = true;
   if (task_ == Task::kUpdate) return updates_.succeeded();
+  has_repaired_ = true;
   // A store that loses every object must not get them again without a pause.
   checks_.at_ms = planned_ms_ + checks_.backoff.next().count();
 }
@@ -172,6 +175,7 @@ void TieringMachine::checked(const CheckPlan& plan, const CheckResult& result) {
   stage_ = Stage::kIdle;
   lost_ = result.lost;
   if (!lost_) checks_.succeeded();
+  has_repaired_ = has_repaired_ && lost_;
   // Only a check for local retention counts, because the objects may be damaged long after another one.
   verified_end_ = unchecked_from_ ? storage::Offset{0} : result.readable_end;
   // One lost object suggests more.

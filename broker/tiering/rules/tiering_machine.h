@@ -55,6 +55,7 @@ struct CheckPlan {
   storage::Offset end = {};
   storage::Offset verified_end = {};  // of the objects below it, only the indexes are read
   bool is_complete = false;           // it is for check_all(), and not for local retention
+  bool replaces_unreadable = false;   // an object that fails while others can be read counts as lost
 };
 
 struct CheckResult {
@@ -85,7 +86,10 @@ class TieringMachine {
   /// bytes.
   Task observe(const TieringFacts& facts, const LocalSpans& spans);
   /// Has the manifest checked, and all objects whose records are still local.
-  void check_all() { unchecked_from_ = verified_end_ = storage::Offset{0}; }
+  void check_all() {
+    unchecked_from_ = verified_end_ = storage::Offset{0};
+    has_repaired_ = false;
+  }
 
   /// These begin the task that observe() has just returned.
   UpdatePlan begin_update(const TieringFacts& facts);
@@ -143,8 +147,9 @@ class TieringMachine {
   Retries sweeps_;
   Retries checks_;  // and repairs
   bool has_looked_ = false;
-  bool may_expire_ = false;   // once after each failed update
-  ManifestPointer manifest_;  // the last one that this leader stored
+  bool has_repaired_ = false;  // since the last check that passed
+  bool may_expire_ = false;    // once after each failed update
+  ManifestPointer manifest_;   // the last one that this leader stored
   UploadId first_commit_;
   storage::Offset verified_end_;
   std::optional<storage::Offset> unchecked_from_;  // during check_all()

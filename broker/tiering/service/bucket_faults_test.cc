@@ -72,6 +72,21 @@ TEST_F(BucketFaults, LocalRecordsStayWhileTheirObjectsCannotBeRead) {
   expect_all_remote_and_intact();
 }
 
+TEST_F(BucketFaults, AnObjectThatAlwaysFailsIsUploadedAgain) {
+  for (const ManifestEntry& object : tiered.objects())
+    if (object.begin == Offset{2}) fail_calls(ObjectCall::kGet, key_in_folder(tiered.folder(), object.name()));
+  expire_locally();
+  expect_all_remote_and_intact();
+}
+
+TEST_F(BucketFaults, ABucketThatIsEmptiedUnderARunningBrokerGetsItsCatalogAndMarkerBack) {
+  for (const std::string& key : tiered.bucket().keys()) tiered.bucket().erase(key);
+  expire_locally();
+  expect_all_remote_and_intact();
+  tiered.restart();
+  upload_separately(1);
+}
+
 TEST_F(BucketFaults, RandomLossesOfWhatIsStillLocalAreRepaired) {
   for (std::uint32_t seed = 1; seed <= 12; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));

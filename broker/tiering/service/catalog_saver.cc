@@ -273,11 +273,16 @@ boost::asio::awaitable<bool> CatalogSaver::store_round(const MetadataImage& imag
   };
   co_await context_.run(control, look);
   ObjectResult<> stored;
+  const bool has_lost_catalog = survey.has_value() && saved_.contains(kTopicsSection) &&
+                                find_catalog_file(survey->listed, kTopicsSection) == nullptr;
   if (survey.has_value()) {
     if (!survey->suspects.empty()) co_await report_suspects(survey->suspects);
     if (!survey->suspects.empty() || !is_still_owned()) co_return false;
+    const StoreIdentity& identity = image.tiering->store;
+    const std::string marker = store_marker_key(context_.cluster_id(), identity.id, identity.marked_by);
     const TieringContext::Work save = [&] {
-      stored = save_catalog_sections(*context_.store, folder, survey->listed, round.sections);
+      if (has_lost_catalog) stored = put_object(*context_.store, marker, std::as_bytes(std::span(identity.id.bytes)));
+      if (stored.has_value()) stored = save_catalog_sections(*context_.store, folder, survey->listed, round.sections);
     };
     co_await context_.run(control, save);
   } else {
@@ -288,8 +293,8 @@ boost::asio::awaitable<bool> CatalogSaver::store_round(const MetadataImage& imag
     co_return false;
   }
   context_.health.succeeded(StoreActivity::kCatalog);
-  if (saved_.contains(kTopicsSection) && find_catalog_file(survey->listed, kTopicsSection) == nullptr) {
-    saved_.clear();  // the bucket has lost the catalog
+  if (has_lost_catalog) {
+    saved_.clear();
     topics_may_differ_ = true;
   }
   for (const auto& [section, fingerprint] : round.fingerprints) saved_[section] = fingerprint;

@@ -35,4 +35,7 @@ inline constexpr std::int64_t kLogEndsTimeoutMs = 5000;
 /// The catalog names this many topics that are not tiered, and counts the rest.
 inline constexpr std::size_t kUntieredNamesMax = 10'000;
 
+/// An IsolatingStore remembers this many objects whose reads have failed.
+inline constexpr std::size_t kFailingObjectsMax = 100'000;
+
 }  // namespace braid::broker

@@ -12,6 +12,7 @@
 #include "broker/tiering/rules/bucket_tasks.h"
 #include "broker/tiering/rules/limits.h"
 #include "broker/tiering/rules/repair_tasks.h"
+#include "broker/tiering/service/isolating_store.h"
 #include "broker/tiering/service/log_comparison.h"
 #include "protocol/base/check.h"
 #include "storage/errors.h"
@@ -228,7 +229,9 @@ boost::asio::awaitable<void> run_check_task(TieringContext& context, std::shared
                                             std::shared_ptr<ExpiryApprovals> approvals) {
   TaskControl control;
   TaskStore store = context.task_store(control, StoreActivity::kDelete, tiered->counters.get());
-  const BucketPlace place{store, std::move(folder), context.metadata.image()->tiering->writers};
+  IsolatingStore isolating(store, context.lane.clock(), std::chrono::milliseconds(0));
+  const BucketPlace place{
+      plan.replaces_unreadable ? static_cast<ObjectStore&>(isolating) : store, std::move(folder), {}};
   if (!context.config().verifies_records) plan.verified_end = plan.state.end;
   const protocol::Instant deadline = context.lane.clock().now() + std::chrono::milliseconds(kUploadDurationMsMax);
   ObjectResult<CheckResult> result;

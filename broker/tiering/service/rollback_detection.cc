@@ -34,6 +34,16 @@ ObjectResult<FoundCatalog> load_own_catalog(ObjectStore& store, const std::strin
   return found;
 }
 
+/// Whether a further process of the writer's broker has begun and ended. Its records have raised the metadata's
+/// version, although it may never have seen the bucket.
+bool has_retired_successor(WriterId id, const RemoteWriters& writers) {
+  const RemoteWriter* const writer = writers.find(id).get();
+  return writer == nullptr || std::ranges::any_of(writers, [writer](const auto& other) {
+           return other->broker == writer->broker && other->started_ms == writer->retired_ms &&
+                  other->retired_ms != INT64_MAX;
+         });
+}
+
 /// A longer retention in the catalog is harmless if the metadata is known to be newer: the operator has lowered it.
 bool has_later_retention(SavedTopics saved, const MetadataImage& image, MetadataVersion started_at) {
   if (saved.is_extended() && saved.version.restores == started_at.restores && saved.version.index <= started_at.index)
@@ -45,6 +55,7 @@ bool has_later_retention(SavedTopics saved, const MetadataImage& image, Metadata
 Accusations judge_own_catalog(ObjectStore& store, const FoundCatalog& found, const MetadataImage& image,
                               MetadataVersion started_at) {
   const RemoteWriters& writers = image.tiering->writers;
+  if (has_retired_successor(found.upload.writer, writers)) started_at.index = 0;
   if (has_later_retention(found.saved, image, started_at)) return accuse_writer(found.upload, writers);
   // In a cluster, brokers that return may still add these to the metadata. The controller judges them when it saves.
   if (image.clustered()) return std::vector<UploadId>();

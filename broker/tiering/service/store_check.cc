@@ -111,8 +111,8 @@ boost::asio::awaitable<bool> StoreCheck::take_next_step() {
 boost::asio::awaitable<bool> StoreCheck::use_marker(StoreIdentity identity) {
   constexpr std::uint64_t kMarkerBytesMax = 4096;
   const bool is_marked = identity.marked_by != 0;
-  const std::string key = fmt::format("{}{:016x}.store", generation_folder(context_.cluster_id(), {}, identity.id),
-                                      is_marked ? identity.marked_by : context_.writer);
+  const std::string key =
+      store_marker_key(context_.cluster_id(), identity.id, is_marked ? identity.marked_by : context_.writer);
   TaskControl control;
   ObjectResult<> result;
   const TieringContext::Work work = [&] {

@@ -112,13 +112,13 @@ void TieredPartitions::retire(Pointer& tiered) {
 boost::asio::awaitable<void> TieredPartitions::run() {
   while (!context_.lane.failed()) {
     if (context_.lane.clock().now() >= commit_at_) co_await commit();
-    const std::int64_t led = co_await scan();
+    const std::int64_t hosted = co_await scan();
     // An error ends with the next success, or when nothing is left to try.
     if (updates_.running == 0 && !has_failed_update_) context_.health.forget(StoreActivity::kUpload);
     if (!has_failed_deletion_ && context_.metadata.image()->tiering->ended.size() == 0)
       context_.health.forget(StoreActivity::kDelete);
-    if (led > 0 || !abandoned_.empty() || updates_.running > 0) {
-      const std::int64_t interval_ms = std::max(kTieringTickMs, led / kScannedPartitionsPerMs);
+    if (hosted > 0 || !abandoned_.empty() || updates_.running > 0) {
+      const std::int64_t interval_ms = std::max(kTieringTickMs, hosted / kScannedPartitionsPerMs);
       co_await delay(std::chrono::milliseconds(std::min(context_.config().task_interval_ms, interval_ms)));
       continue;
     }
@@ -195,15 +195,20 @@ boost::asio::awaitable<std::int64_t> TieredPartitions::scan() {
     if (!is_tiered) std::ranges::for_each(next->second.partitions, [this](Pointer& each) { retire(each); });
     next = is_tiered ? std::next(next) : topics_.erase(next);
   }
-  std::int64_t led = 0;
+  std::int64_t hosted = 0;
   Pacer pacer;
   for (const auto& topic : image->tiered) {
     Topic& known = topics_[topic->id];
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {
       if (pacer.due(2)) co_await pacer.yield();
       Partition* const partition = context_.registry.find(topic->id, index);
-      if (partition == nullptr || !partition->is_writable()) continue;
-      ++led;
+      if (partition == nullptr) continue;
+      ++hosted;
+      if (!partition->is_writable()) {
+        if (check_ != nullptr && check_->allows_changes(*image))
+          followers_.observe(*partition, disk_of(*partition).approvals);
+        continue;
+      }
       // The metadata may have moved on while this round waited.
       const RemoteTopic* const latest = partition->settings().remote.get();
       if ((latest != nullptr ? latest->generation : protocol::Uuid{}) == generation_of(*topic))
@@ -212,8 +217,8 @@ boost::asio::awaitable<std::int64_t> TieredPartitions::scan() {
   }
   start_tasks(updates_);
   start_tasks(sweeps_);
-  sleeps_ = led == 0;
-  co_return led;
+  sleeps_ = hosted == 0;
+  co_return hosted;
 }
 
 TieredPartitions::Pointer& TieredPartitions::follow(Topic& topic, const TopicImage& image, Partition& partition) {

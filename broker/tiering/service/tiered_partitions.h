@@ -9,13 +9,14 @@
 #include <vector>
 
 #include "broker/runtime/trigger.h"
+#include "broker/tiering/service/follower_checks.h"
 #include "broker/tiering/service/partition_tasks.h"
 #include "broker/tiering/service/store_check.h"
 
 namespace braid::broker {
 
 /// Drives the TieringMachines of the partitions that this broker leads. Each round commits the finished tasks together,
-/// and then looks at every partition. Without such a partition it sleeps. Lane only.
+/// and then looks at every partition. Without a tiered replica it sleeps. Lane only.
 class TieredPartitions final : private LeadershipListener {
  public:
   /// The arguments must outlive this object. Without an object store `check` is null, and no task starts.
@@ -52,7 +53,7 @@ class TieredPartitions final : private LeadershipListener {
   boost::asio::awaitable<void> run();
   boost::asio::awaitable<void> commit();
   void decide(TieringDecision& decision, const TieredPartition& tiered) const;
-  /// Returns how many tiered partitions this broker leads.
+  /// Returns how many tiered partitions this broker hosts.
   boost::asio::awaitable<std::int64_t> scan();
   void sample_disks();
   Pointer& follow(Topic& topic, const TopicImage& image, Partition& partition);
@@ -68,6 +69,7 @@ class TieredPartitions final : private LeadershipListener {
   TieringContext& context_;
   const StoreCheck* const check_;
   Trigger work_;
+  FollowerChecks followers_{context_};
   bool sleeps_ = false;
   bool has_failed_update_ = false;  // these two are of the last round
   bool has_failed_deletion_ = false;

@@ -32,7 +32,7 @@ struct LogStartChange {
 };
 
 /// The write side of tiered storage: uploads, retention and deletions. It has no thread without an object store, and no
-/// timer unless it leads a tiered partition or has objects to delete. Lane only.
+/// timer unless it hosts a tiered partition or has objects to delete. Lane only.
 class Tiering {
  public:
   /// The references must outlive this object. `store` may be null.

@@ -66,8 +66,9 @@ boost::asio::awaitable<protocol::Result<void>> TieringContext::commit(
 }
 
 boost::asio::awaitable<void> TieringContext::run(TaskControl& control, const Work& work) {
-  // The probe, the check of the store's identity, the catalog and the purges each need one more thread.
-  constexpr std::size_t kOtherTasks = 4;
+  // The probe, the check of the store's identity, the catalog, the purges and the followers' checks each need one more
+  // thread.
+  constexpr std::size_t kOtherTasks = 5;
   const bool has_topics = metadata.image()->tiered.size() > 0;
   const std::size_t wanted = kOtherTasks + (has_topics ? config_.uploads_max + config_.sweeps_max : 0);
   if (wanted > thread_count_) {

@@ -196,9 +196,12 @@ std::string remote_report_text(const RemoteRequest& request, const RemoteReport&
 /// Tells the broker that the restored topics have their groups' offsets.
 Outcome<> finish_restore(ClientSession& session, RemoteRequest request, RemoteReport& report) {
   request.stays_unfinished = false;
-  request.topics.clear();
-  for (const boost::json::value& row : report.table("topics"))
-    if (cell_text(row.at("status")).starts_with("restored")) request.topics.push_back(cell_text(row.at("topic")));
+  const std::vector<std::string> given = std::exchange(request.topics, {});
+  for (const boost::json::value& row : report.table("topics")) {
+    if (!cell_text(row.at("status")).starts_with("restored")) continue;
+    const std::string id = cell_text(row.at("topic_id"));
+    request.topics.push_back(std::ranges::count(given, id) > 0 ? id : cell_text(row.at("topic")));
+  }
   if (request.topics.empty() || request.is_dry_run) return {};
   TRY(const RemoteReport finished, await_remote_job(session, request));
   for (const std::string& problem : finished.problems)

@@ -1,8 +1,8 @@
-#include "broker/tiering/admin/isolating_store.h"
+#include "broker/tiering/service/isolating_store.h"
 
 #include <algorithm>
 #include <array>
-#include "broker/tiering/admin/limits.h"
+#include "broker/tiering/service/limits.h"
 
 namespace braid::broker {
 
