@@ -52,14 +52,6 @@ class OverlappingFaults:
                     kill_source()
             repair(self._cluster)
 
-    def restart_on_request(self) -> None:
-        """A broker gives up on a directory after seven failures."""
-        for broker in self._cluster.brokers.values():
-            if self.counts and "it has failed too often; restart the broker" in broker.log():
-                self._announce("requested restart", f" (broker {broker.id})")
-                assert broker.stop() == 0, f"broker {broker.id} failed"
-                broker.start()
-
     def _victim_of(self, name: str) -> ClusterBroker:
         victim = self._chance.choice(list(self._cluster.brokers.values()))
         self._announce(name, f" (broker {victim.id})")

@@ -89,7 +89,8 @@ class Clients:
         self._site.note(f"  {reader} on partition {index}")
         patiently(lambda: self._site.replicas(topic, index) or self._site.raise_if_overtaken(topic), f"{topic.name}-{index} to exist")
         if reader == "read_committed":
-            self._site.read(topic, index, self._chance.choice(self._site.replicas(topic, index) or list(self._site.brokers)), int(fraction * topic.model.partitions[index].end))
+            node_id = self._chance.choice(self._site.replicas(topic, index) or list(self._site.brokers))
+            self._site.read(topic, index, node_id, int(fraction * topic.model.partitions[index].end))
         elif reader == "share group":
             self._read_shared(topic, index)
         else:

@@ -136,7 +136,6 @@ class SingleRun(RandomRun):
         self._faults = SINGLE_FAULTS if has_faults else {}
         super().__init__(f"{seed}/single", ANYWHERE | self._faults | {"roll_back": 2, "restore": 2, "lose_objects": 2 * has_faults}, report)
         self._bucket, self._source_port, self._numbers = directory / "single-bucket", source_port, itertools.count()
-        self._discarded: set[str] = set()  # the topics whose later uploads the last adoption has named and deleted
         self._use_new_broker()
 
     def close(self) -> None:
@@ -166,18 +165,15 @@ class SingleRun(RandomRun):
         return survey(self.site)
 
     def _adopt(self) -> None:
-        trimmed: set[str] = set()
-        self._discarded.clear()
-
         def is_adopted() -> bool:
             code, result = self.site.command("remote", "adopt")
             if code != 0 and "error" not in result:
-                self._follow_advice(result, trimmed)
+                self._follow_advice(result)
             return code == 0
 
         patiently(is_adopted, "the adoption")
 
-    def _follow_advice(self, refusal: Fields, trimmed: set[str]) -> None:
+    def _follow_advice(self, refusal: Fields) -> None:
         site, conflicts = self.site, [row for row in refusal["uploads"] if row["action"] == "conflict"]
         topics = {topic.name: topic for topic in site.topics}
         commands = re.findall(r"`braid (topic alter .*?)`", " ".join(refusal["problems"]))
@@ -185,20 +181,15 @@ class SingleRun(RandomRun):
             site.command(*shlex.split(command))
         expired = [(row, int(end)) for row in conflicts for end in re.findall(r"below offset (\d+) have expired", row["reason"])]
         for row, end in expired:  # the model is not told, because a rule must have removed these records already
-            trimmed.add(row["topic"])
             if "mirrored" not in topics[row["topic"]].kinds:  # a copy follows its source's log start
                 delete_records(site.session, row["topic"], row["partition"], end)
         for topic in site.having("mirrored"):
-            trimmed.add(topic.name)
             with self.dropping_overtaken_mirror():
                 site.raise_if_overtaken(topic)
         if commands or expired or len(site.topics) < len(topics):
             return
-        # Deleting records of a topic that had no uploads in the snapshot starts a new generation, which cannot continue the later one.
-        is_expected = all(row["topic"] not in topics or (row["topic"] in trimmed and "tiered anew" in row["reason"]) for row in conflicts)
-        assert conflicts and is_expected, f"adoption is refused: {conflicts or refusal['problems']}"
-        self.counts["discard"] += site.command("remote", "adopt", "--discard", "conflicting")[0] == 0
-        self._discarded.update(row["topic"] for row in conflicts)
+        assert conflicts and not any(row["topic"] in topics for row in conflicts), f"adoption is refused: {conflicts or refusal['problems']}"
+        site.command("remote", "adopt", "--discard", "conflicting")  # the uploads of mirrors that were deleted above
 
     def roll_back(self) -> bool:
         """The broker returns to a snapshot of its volume. It must keep all that the snapshot, the bucket or a mirror's source has."""
@@ -225,7 +216,7 @@ class SingleRun(RandomRun):
             if "tiered" not in topic.kinds:
                 topic.model.rules.insert(0, rules[topic.name])
             if "mirrored" not in topic.kinds:
-                self._recover(topic, {} if topic.name in self._discarded else ends, kept)
+                self._recover(topic, ends, kept)
         self.check_all()
         await_verified(site)
         return True

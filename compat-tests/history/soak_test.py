@@ -128,7 +128,6 @@ class Soak(unittest.TestCase):
     def await_health(self):
         def is_in_sync(port):
             time.sleep(0.1)
-            self.faults.restart_on_request()
             try:
                 topics = Admin(port).metadata(None)["topics"]
             except (OSError, AssertionError):
