@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 import time
 
-from harness.server_process import ServerProcess, clean_environment, wait_until
+from harness.server_process import TIMEOUT_FACTOR, ServerProcess, clean_environment, wait_until
 
 PROGRAM = os.environ.get("BRAID_PROGRAM", str(pathlib.Path(__file__).resolve().parents[2] / "build/release/braid"))
 LOOPS = os.environ.get("BRAID_LOOPS", "3")  # as on a server; the default on a two-core machine would be one
@@ -16,7 +16,7 @@ LAYOUT = os.environ.get("BRAID_LAYOUT")  # None: the broker's default
 # Sanitizers multiply memory and time: figures are then not compared.
 SANITIZED = bool(os.environ.get("BRAID_SANITIZED"))
 COVERAGE = bool(os.environ.get("BRAID_COVERAGE"))  # gcov's counters add about 30 MiB to the process
-PATIENCE_SECONDS = 60  # for what must happen; never waited out when it does
+PATIENCE_SECONDS = 60 * TIMEOUT_FACTOR  # for what must happen; never waited out when it does
 READY = "Transitioning from RECOVERY to RUNNING"
 TEST_DEFAULTS = {
     "loop.threads": LOOPS,

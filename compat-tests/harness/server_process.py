@@ -13,7 +13,8 @@ from collections.abc import Callable, Mapping
 from typing import Any, TypeVar
 
 HOST = "127.0.0.1"
-TIMEOUT_SECONDS = 90  # for what must happen; never waited out when it does
+TIMEOUT_FACTOR = int(os.environ.get("BRAID_TIMEOUT_FACTOR") or 1)  # for an overloaded machine
+TIMEOUT_SECONDS = 90 * TIMEOUT_FACTOR  # for what must happen; never waited out when it does
 LOG_CHARACTERS_ON_FAILURE = 8000
 
 T = TypeVar("T")

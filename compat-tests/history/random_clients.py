@@ -8,7 +8,7 @@ from harness import share_calls
 from harness.odd_batches import TRANSACTIONAL
 from harness.transaction_calls import ABORTABLE, FENCED, GROUP, INVALID_STATE, OLD_EPOCH, Producer, Refused, Session, parse_batches
 from random_site import EARLIEST, VIEW_TAG, Copied, Site, Topic, ask, now_ms, patiently, tolerating
-from record_model import Record
+from record_model import Record, Served
 
 READERS = ("read_committed", "group", "share group", "copier")
 KEYS = 8
@@ -134,15 +134,18 @@ class Clients:
     def _read_shared(self, topic: Topic, index: int) -> None:
         """A member joins, accepts what it gets, and leaves. It also gets uncommitted records, as share groups do by default."""
         session, group, partition = self._site.session, group_of(topic, "share group"), topic.model.partitions[index]
-        served = []
+        served: list[Served] = []
+        topic.model.advance(now_ms())
+        wait_ms = 5000 if partition.awaited(topic.delivered[group]) else 50  # a first session gets nothing until the coordinator has responded
         with contextlib.suppress(OSError, AssertionError, Refused):  # a fault; drain_share_group() requires progress
             member = share_calls.ShareSession(session.port_of((topic.name, index)), group, share_calls.topic_id(session, topic.name), index)
             with member.client:
                 share_calls.heartbeat(session, group, member.member_id, 0, [topic.name])
-                response = member.fetch(wait_ms=200)
-                acquired = share_calls.delivery_counts(response)
-                served = [each for batch in parse_batches(response.get("records") or b"") for each in batch.records if each[0] in acquired]
-                member.acknowledge(*((offset, offset, share_calls.ACCEPT) for offset in sorted(acquired)))
+                error = 0
+                while not error and (acquired := share_calls.delivery_counts(response := member.fetch(wait_ms=50 if served else wait_ms))):
+                    served += [each for batch in parse_batches(response["records"]) for each in batch.records if each[0] in acquired]
+                    error = member.acknowledge(*((offset, offset, share_calls.ACCEPT) for offset in sorted(acquired)))
+                self._site.note(f"  {group} got {served} from partition {index}; errors: {response['top_error']}, {response['error_code']}, {error}")
                 member.close()
             share_calls.heartbeat(session, group, member.member_id, share_calls.CLOSE_EPOCH)
         topic.delivered[group].update(value for _, _, value in served)
@@ -154,6 +157,8 @@ class Clients:
             def has_all(index: int = index) -> bool:
                 self._read_shared(topic, index)
                 topic.model.advance(now_ms())
-                return not topic.model.partitions[index].awaited(topic.delivered[group])
+                awaited = topic.model.partitions[index].awaited(topic.delivered[group])
+                self._site.note(f"  it awaits {[each.offset for each in awaited]}")
+                return not awaited
 
             patiently(has_all, f"{group} to get all records of partition {index}")
