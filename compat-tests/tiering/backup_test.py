@@ -159,6 +159,22 @@ class Backups(unittest.TestCase):
             self.assertEqual(read(broker.port, "t"), "abC")
             eventually(lambda: remote(broker.port, "list", "--from", CLUSTER)[1]["partitions"][0]["end_offset"] == 3, "the discarded manifests to go")
 
+    def test_a_cluster_that_lowers_a_retention_and_restarts_twice_during_an_outage_goes_on(self):
+        with Cluster(1, settings_in(self.root)) as cluster:
+            broker = cluster.brokers[1]
+            eventually(lambda: Admin(broker.port).create("t", configs=TIERED) == 0, "feature level 4")
+            upload(broker.port, "t", "a")
+            eventually(lambda: remote(broker.port, "verify")[0] == 0, "the catalog")
+            away = (self.root / "bucket").rename(self.root / "away")
+            self.assertEqual(Admin(broker.port).configure(2, "t", {"retention.bytes": 1 << 30}), 0)
+            for _ in range(2):
+                self.assertEqual(broker.stop(), 0)
+                broker.start()
+                broker.await_ready()
+                eventually(lambda: Admin(broker.port).produce("t") == {0}, "a leader")
+            away.rename(self.root / "bucket")
+            await_remote_only(broker.port, "t")
+
     def test_the_stored_directories_are_whole_and_keep_their_version_also_when_converted(self):
         def version(directory):
             return f"version_{struct.unpack_from('>8xI', (directory / 'shard-0/identity').read_bytes())[0]}"

@@ -55,7 +55,8 @@ bool has_later_retention(SavedTopics saved, const MetadataImage& image, Metadata
 Accusations judge_own_catalog(ObjectStore& store, const FoundCatalog& found, const MetadataImage& image,
                               MetadataVersion started_at) {
   const RemoteWriters& writers = image.tiering->writers;
-  if (has_retired_successor(found.upload.writer, writers)) started_at.index = 0;
+  // A cluster's count of restores shows a rollback after any number of restarts.
+  if (!image.clustered() && has_retired_successor(found.upload.writer, writers)) started_at.index = 0;
   if (has_later_retention(found.saved, image, started_at)) return accuse_writer(found.upload, writers);
   // In a cluster, brokers that return may still add these to the metadata. The controller judges them when it saves.
   if (image.clustered()) return std::vector<UploadId>();
