@@ -22,14 +22,14 @@ bool has_room_for_unwritten_group(const GroupTable& groups) {
 /// Drops a random tenth of the groups that have no record yet, whose members then join again. Each user loses in
 /// proportion to what it has, so one that has filled the table keeps nobody out. Clients cannot predict `salt`.
 void evict_unwritten_groups(GroupTable& groups, std::string_view salt, GroupOutcome& out) {
-  constexpr std::size_t kEvictedOneIn = 10;
   const std::hash<std::string_view> hash;
   const std::size_t hashed_salt = hash(salt);
   std::vector<std::string> evicted;
   groups.for_each([&](LiveGroup& live) {
     if (live.type() != Group::kType) return;
     const std::string& id = static_cast<Group&>(live).id();
-    if (groups.durable().find(id) == nullptr && (hash(id) ^ hashed_salt) % kEvictedOneIn == 0) evicted.push_back(id);
+    const bool is_chosen = (hash(id) ^ hashed_salt) % kUnwrittenGroupsEvictedOneIn == 0;
+    if (is_chosen && groups.durable().find(id) == nullptr) evicted.push_back(id);
   });
   for (const std::string& id : evicted) {
     Group& group = *groups.find_as<Group>(id);

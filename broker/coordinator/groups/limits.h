@@ -10,6 +10,8 @@ namespace braid::broker {
 /// Groups that one internal partition keeps in memory without a record of theirs: names that members ask for before
 /// anything is written down. 100,000 take some 50 MiB, and end with the session timeouts of those members.
 inline constexpr std::size_t kUnwrittenGroupsMax = 100'000;
+/// The share of those that is dropped at the limit. It is large, because choosing them visits every group.
+inline constexpr std::size_t kUnwrittenGroupsEvictedOneIn = 10;
 
 /// Member ids of one group that were handed out and not used yet: ten times what large groups have as members.
 inline constexpr std::size_t kPendingMembersMax = 20'000;

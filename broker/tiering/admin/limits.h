@@ -30,5 +30,7 @@ inline constexpr int kCatalogPollsMax = 50;
 inline constexpr std::int64_t kCatalogPollMs = 100;
 /// An adoption looks for the last record of a log below this many transaction markers.
 inline constexpr std::int64_t kTrailingMarkersMax = 4096;
+/// It reads that record up to this many times, since relocation or retention can move or delete it during a read.
+inline constexpr int kLogSampleAttemptsMax = 3;
 
 }  // namespace braid::broker

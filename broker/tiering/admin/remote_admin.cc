@@ -100,8 +100,7 @@ class LaneCluster final : public JobCluster {
   }
   /// During the read, the batch can be relocated, or the log start can pass it. The next attempt sees that.
   Step sample_on_lane(protocol::Uuid topic, std::int32_t index, storage::Offset limit, LocalLogSample& sample) {
-    constexpr int kAttemptsMax = 3;
-    for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
+    for (int attempt = 0; attempt < kLogSampleAttemptsMax; ++attempt) {
       const Partition* const partition = registry_.find(topic, index);
       outcome_ = partition != nullptr ? Outcome<>() : Failure{"the partition is offline"};
       if (partition == nullptr) co_return;
