@@ -1,6 +1,7 @@
 FROM debian:bookworm-slim AS build
 WORKDIR /src
 COPY . .
+ARG BRAID_REVISION
 RUN ./dev package
 
 FROM debian:bookworm-slim

@@ -57,6 +57,7 @@ jobs:
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v6
         with:
+          fetch-depth: 0  # the program names the last commit that changed its sources
           persist-credentials: false
       - run: ./dev package
       - uses: actions/upload-artifact@v6
@@ -82,11 +83,13 @@ jobs:
     steps:
       - uses: actions/checkout@v6
         with:
+          fetch-depth: 0
           persist-credentials: false
       - name: Build the image, whose Dockerfile calls ./dev package
         run: |
-          docker build --tag "$TAGGED" .
-          docker run --rm --entrypoint braid "$TAGGED" --version
+          revision=$(cmake -P broker/runtime/revision.cmake)
+          docker build --build-arg "BRAID_REVISION=$revision" --tag "$TAGGED" .
+          docker run --rm --entrypoint braid "$TAGGED" --version | grep --fixed-strings "(commit $revision"
       - name: Push it
         env:
           REGISTRY_USER: ${{ vars.IMAGE_REGISTRY_USER || github.actor }}

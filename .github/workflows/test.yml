@@ -20,7 +20,8 @@ jobs:
     timeout-minutes: 120
     container:
       image: debian:bookworm
-      options: --privileged --init  # tests create mount and network namespaces, and leave orphans to reap
+      # Tests create mount and network namespaces, leave orphans to reap, and keep data directories in /dev/shm.
+      options: --privileged --init --shm-size=8g
     steps:
       - name: Install git, without which the checkout has no history
         run: |

@@ -42,7 +42,7 @@ TEST(AuditLine, KeepsAClientsTextInsideItsField) {
   const std::string text = "é\"\\\r\n result=denied \x1b[2J\x7f\xc2\x85\xe2\x80\xa8%v{}";
   for (const LogFormat format : {LogFormat::kText, LogFormat::kLogfmt, LogFormat::kJson}) {
     const std::string line = line_of(format, setting(text, text));
-    EXPECT_EQ(std::ranges::count_if(line, [](char c) { return (c >= 0 && c < ' ') || c == '\x7f'; }), 1) << line;
+    EXPECT_EQ(std::ranges::count_if(line, [](unsigned char c) { return c < ' ' || c == 0x7f; }), 1) << line;
     for (const std::string_view line_break : {"\xc2\x85", "\xe2\x80\xa8"})
       EXPECT_EQ(line.find(line_break), std::string::npos) << line;
   }

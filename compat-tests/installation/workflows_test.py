@@ -55,6 +55,12 @@ class Workflows(unittest.TestCase):
                 self.assertIn(error, ended.stdout)
         self.assertEqual(outputs.read_text(), f"version={version}\n")
 
+    def test_a_tree_without_history_takes_its_commit_from_the_environment(self):
+        for given, revision in (("0123456789ab", "0123456789ab"), ("", "unknown"), ('a"b', "unknown")):
+            ended = subprocess.run(["cmake", "-P", ROOT / "broker/runtime/revision.cmake"], cwd=self.work, env={**os.environ, "BRAID_REVISION": given},
+                                   stdout=subprocess.PIPE, text=True, check=True)
+            self.assertEqual(ended.stdout, f"{revision}\n")
+
     def test_a_damaged_package_is_not_published(self):
         names = ["braid-1-linux-aarch64.tar.gz", "braid_1_amd64.deb"]
         for name in names:
