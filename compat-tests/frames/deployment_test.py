@@ -8,6 +8,7 @@ import unittest
 
 from harness.admin_calls import BROKER, array, request, set_config, string
 from harness.broker import Broker, eventually, run
+from harness.cluster_admin import Admin
 from harness.records_on_the_wire import delete_topic
 from harness.wire import Client, api_versions
 
@@ -65,6 +66,14 @@ class Addresses(unittest.TestCase):
     def test_an_empty_advertised_host_is_the_host_name(self):
         with Broker({"advertised.listeners": "PLAINTEXT://:30092"}) as broker:
             self.assertIn(f"clients connect to {socket.gethostname()}:30092", broker.log())
+
+    def test_only_the_listed_clients_are_told_to_connect_to_localhost(self):
+        for clients, host in (("127.0.0.2,127.0.0.1", "localhost"), ("127.0.0.2", "kafka.invalid")):
+            with self.subTest(clients), Broker({"advertised.listeners": "PLAINTEXT://kafka.invalid:0", "advertised.localhost.clients": clients}) as broker:
+                admin = Admin(broker.port)
+                addresses = [*admin.metadata()["brokers"], *admin.call("describe_cluster", 1, endpoint_type=1)["brokers"],
+                             *admin.call("find_coordinator", 4, coordinator_keys=["g"])["coordinators"]]
+                self.assertEqual([(each["host"], each["port"]) for each in addresses], [(host, broker.port)] * 3)
 
     def test_a_localhost_listener_accepts_ipv4(self):
         with Broker({"listeners": "PLAINTEXT://localhost:0"}) as broker:

@@ -102,6 +102,13 @@ TEST_F(FetchEpochs, OfAFormerLeaderAreAnsweredWithTheLeaderAndItsAddress) {
   }
 }
 
+TEST_F(FetchEpochs, AHintOmitsAnAddressThatDependsOnTheClient) {
+  node_.emplace(TestNode::Settings{{"advertised.localhost.clients", "127.0.0.2"}}, &store_);
+  const FetchResponse response = fetch_from_leader(0, 18);
+  EXPECT_EQ(response.responses[0].partitions[0].current_leader.leader_id.value, node_->facts().node_id);
+  EXPECT_TRUE(response.node_endpoints.empty());
+}
+
 TEST_F(FetchEpochs, OfALastRecordThatIsNotOursAreAnsweredWithWhereHistoriesPart) {
   struct Case {
     std::int32_t last_epoch;
