@@ -112,7 +112,7 @@ std::vector<MetadataRecord> TieringDecision::records() const {
                           remote != nullptr ? remote->started_ms : now_ms_, states, all);
   }
   if (change_.store != image_.tiering->store || !change_.writers.empty() || !change_.ended.empty() ||
-      !change_.purged.empty())
+      !change_.purged.empty() || change_.catalog_revision != 0)
     append_store_records(change_, all);
   return all;
 }

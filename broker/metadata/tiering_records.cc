@@ -94,7 +94,8 @@ void append_store_records(const RemoteStoreChange& change, std::vector<MetadataR
   std::span<const RemoteStoreData::GenerationState> rest = ended;
   do {
     const auto some = rest.first(std::min(rest.size(), kEndedPerRecordMax));
-    const RemoteStoreData data{change.store.id, static_cast<std::int64_t>(change.store.marked_by), writers, some};
+    const RemoteStoreData data{change.store.id, static_cast<std::int64_t>(change.store.marked_by), writers, some,
+                               change.catalog_revision};
     records.push_back(metadata_record(MetadataType::kRemoteStore, data));
     writers.clear();
     rest = rest.subspan(some.size());
@@ -131,7 +132,7 @@ void append_tiering_records(const MetadataImage& image, std::vector<MetadataReco
     append_remote_records(topic->id, remote->generation, remote->started_ms, states, records);
   }
   const TieringImage& tiering = *image.tiering;
-  RemoteStoreChange all{tiering.store};
+  RemoteStoreChange all{.store = tiering.store, .catalog_revision = tiering.catalog_revision};
   for (const auto& writer : tiering.writers) all.writers.push_back(*writer);
   for (const auto& ended : tiering.ended) all.ended.push_back(*ended);
   // Earlier releases can read the metadata of a cluster that has never had a tiered topic.
@@ -167,6 +168,7 @@ protocol::Result<std::shared_ptr<const TieringImage>> replay_remote_store(protoc
   TRY_DO(protocol::decode(in, 0, arena, stored));
   TieringImage after = before;
   after.store = {stored.store_id, static_cast<WriterId>(stored.marked_by)};
+  after.catalog_revision = std::max(before.catalog_revision, stored.catalog_revision);
   for (const auto& each : stored.writers) {
     if (each.trust < 0 || each.trust > static_cast<std::int8_t>(RemoteWriter::Trust::kAdopted))
       return make_error_code(protocol::Errc::malformed);

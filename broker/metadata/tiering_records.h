@@ -43,6 +43,9 @@ struct TieringImage {
   RemoteWriters writers = {};
   std::size_t foreign_writers = 0;  // while there is one, nothing is uploaded or deleted
   SharedIndex<EndedGeneration, EndedGenerationsById> ended = {};
+  /// Rises before changed topics are saved in the catalog, which then has this number. Nothing else raises it, so a
+  /// catalog with a higher number shows that the metadata was rolled back.
+  std::int64_t catalog_revision = 0;
 };
 
 /// A change of the TieringImage. The identity is always replaced, and the lists name only what changes.
@@ -51,6 +54,7 @@ struct RemoteStoreChange {
   std::vector<RemoteWriter> writers = {};
   std::vector<EndedGeneration> ended = {};
   std::vector<EndedGeneration> purged = {};
+  std::int64_t catalog_revision = 0;  // 0 if it does not change
 };
 
 void append_store_records(const RemoteStoreChange& change, std::vector<MetadataRecord>& records);

@@ -48,9 +48,7 @@ def survey(site: Site) -> list[Uploaded]:
     def is_current() -> bool:
         rows.clear()
         rows.update({row["topic"]: row for row in site.command("remote", "list")[1].get("topics", ()) if row["cluster"] == site.name})
-        has_all = all(is_saved(topic) or site.raise_if_overtaken(topic) for topic in tiered) and (len(site.brokers) > 1 or len(rows) == len(tiered))
-        site.note_catalog(has_all)
-        return has_all
+        return all(is_saved(topic) or site.raise_if_overtaken(topic) for topic in tiered) and (len(site.brokers) > 1 or len(rows) == len(tiered))
 
     patiently(is_current, f"the catalog of {site.name} to be current")
     found = [Uploaded(topic, index, range(site.offset(topic, index, EARLIEST), site.offset(topic, index, LAST_TIERED) + 1),

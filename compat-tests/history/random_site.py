@@ -155,9 +155,6 @@ class Site:
         assert ended.returncode in (0, 1), f"braid {arguments} exited with {ended.returncode}: {ended.stderr}"
         return ended.returncode, json.loads(ended.stdout) if ended.stdout else {"error": ended.stderr}
 
-    def note_catalog(self, is_current: bool) -> None:
-        """Called after each look at the bucket's catalog."""
-
     def mirror_status(self, topic: Topic) -> str:
         return str([row for row in self.command("mirror", "status")[1].get("topics", ()) if row["topic"] == topic.name])
 

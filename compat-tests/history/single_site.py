@@ -31,7 +31,6 @@ class SingleSite(Site):
         super().__init__(name, [self.broker], bucket, source_port)
         self._resources = contextlib.ExitStack()
         self._machine = None if SANITIZED or not has_faults else self._resources.enter_context(Faults())
-        self._crashes = 0  # since the catalog was last seen to be current
         self._ends: dict[str, threading.Timer] = {}
         self._snapshot = self.broker.directory.with_suffix(".snapshot")
         self.broker.environment.update(self._machine.environment if self._machine else {})
@@ -83,17 +82,7 @@ class SingleSite(Site):
         self._ends[name].start()
         return True
 
-    def note_catalog(self, is_current: bool) -> None:
-        """After two restarts without a new catalog, a broker cannot tell a retention that was lowered from one in a backup. The operator can."""
-        if is_current:
-            self._crashes = 0
-        elif self._crashes >= 2:
-            result = self.command("remote", "adopt", "--dry-run")[1]
-            if result.get("uploads") == [] and any("retention is shorter" in each for each in result["problems"]):
-                self.command("remote", "adopt", "--discard", "conflicting")
-
     def crash(self) -> bool:
-        self._crashes += 1
         self.kill()
         if "disk" in self._ends:
             self._ends["disk"].join()  # a quota that allows no write at all prevents a start

@@ -9,7 +9,7 @@ from harness import cluster_calls
 from harness.broker import eventually
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
-from harness.config_calls import TOPIC
+from harness.config_calls import BROKER, TOPIC
 from harness.tiered_topics import TIERED, await_remote_only, remote, tiering_settings
 from replication_test import TieringCase
 
@@ -43,6 +43,9 @@ class FalseAlarms(TieringCase):
     def set_retention(self, value):
         self.assertEqual(Admin(self.controller.port).configure(TOPIC, "t", {"retention.ms": value}), 0)
 
+    def set_default_retention(self, value):
+        self.assertEqual(Admin(self.controller.port).configure(BROKER, "", {"log.retention.ms": value}), 0)
+
     def upload_through(self, broker, topic):
         eventually(lambda: cluster_calls.create(broker, topic, [broker.id], TIERED) == 0, f"the creation of {topic}")
         self.write(broker, topic, "a")
@@ -71,44 +74,61 @@ class FalseAlarms(TieringCase):
         self.upload_through(self.controller, "v")
 
     def test_a_retention_is_lowered_before_a_restarted_broker_first_reads_the_catalog(self):
+        self.lower_before_the_first_read(self.set_retention)
+
+    def test_the_default_retention_is_lowered_before_a_restarted_broker_first_reads_the_catalog(self):
+        self.set_retention(None)
+        self.lower_before_the_first_read(self.set_default_retention)
+
+    def test_a_broker_has_a_shorter_default_retention_than_the_controller(self):
+        self.set_retention(None)
+        self.assertEqual(self.other.stop(), 0)
+        self.link(self.other.id).unlink()
+        self.other.settings["log.retention.hours"] = 1
+        self.other.start()
+        self.other.await_ready()
+        self.assertEqual(Admin(self.controller.port).configure(TOPIC, "t", {"max.message.bytes": 500_000}), 0)
+        self.await_saved(self.controller, "t", {"max.message.bytes": "500000"})
+        self.link(self.other.id).symlink_to(self.bucket)
+        self.upload_through(self.other, "u")
+
+    def lower_before_the_first_read(self, set_retention):
         self.assertEqual(self.other.stop(), 0)
         self.link(self.other.id).unlink()
         self.other.start()
         self.other.await_ready()
-        self.set_retention(10**13)
-        self.await_saved(self.controller, "t", {"retention.ms": str(10**13)})
+        set_retention(10**13)
+        self.assertEqual(Admin(self.controller.port).configure(TOPIC, "t", {"max.message.bytes": 500_000}), 0)
+        self.await_saved(self.controller, "t", {"max.message.bytes": "500000"})  # so the retention is saved too
         self.link(self.controller.id).unlink()
-        self.set_retention(10**12)
+        set_retention(10**12)
         self.link(self.other.id).symlink_to(self.bucket)
         time.sleep(RETRIES_SECONDS)
         self.assertEqual(self.controller.stop(), 0)
         self.upload_through(self.other, "u")
 
     def test_a_rollback_of_the_whole_cluster_is_reported_by_any_broker_that_reaches_the_bucket(self):
-        brokers = self.controller, self.other
-        processes = *brokers, *self.cluster.etcd.members
-
-        def restart(meanwhile):
-            for each in processes:
-                each.stop()
-            for number, each in enumerate(processes):
-                meanwhile(each.directory, self.directory / f"backup-{number}")
-            for each in (*self.cluster.etcd.members, *brokers):
-                each.start()
-
-        def roll_back(directory, backup):
-            self.link(self.controller.id).unlink(missing_ok=True)
-            shutil.rmtree(directory)
-            shutil.move(backup, directory)
-
+        """The snapshot is of running brokers, so it knows the catalog's writer. A start changes the metadata more often than the lost change did."""
+        processes = *self.cluster.etcd.members, self.controller, self.other
         self.set_retention(10**12)
         self.await_saved(self.controller, "t", {"retention.ms": str(10**12)})
-        restart(lambda directory, backup: subprocess.run(["cp", "-a", "--sparse=always", directory, backup], check=True))
-        self.controller.await_ready()
-        for value in (*range(10**13, 10**13 + 50), -1):  # more changes than a start makes
-            self.set_retention(value)
+        self.upload_through(self.other, "u")  # so both have registered as writers
+        self.await_saved(self.controller, "u", {})
+        for each in processes:
+            each.pause()
+        for number, each in enumerate(processes):
+            subprocess.run(["cp", "-a", "--sparse=always", each.directory, self.directory / f"snapshot-{number}"], check=True)
+        for each in processes:
+            each.resume()
+        self.set_retention(-1)
         self.await_saved(self.controller, "t", {"retention.ms": "-1"})
-        restart(roll_back)
+        for each in processes:
+            each.kill()
+        self.link(self.controller.id).unlink()
+        for number, each in enumerate(processes):
+            shutil.rmtree(each.directory)
+            shutil.move(self.directory / f"snapshot-{number}", each.directory)
+            each.start()
         eventually(lambda: "another cluster writes" in self.other.log(), "the alarm")
 
 

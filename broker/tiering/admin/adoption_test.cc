@@ -284,9 +284,23 @@ TEST_P(AdoptionOnBackup, ASnapshotOfARunningBrokerChangesNothingUnderItsOlderRet
 TEST_P(AdoptionOnBackup, ARetentionThatWasLoweredDuringAnOutageIsNoRollback) {
   tiered.bucket().begin_outage();
   ASSERT_TRUE(tiered.alter({{"retention.bytes", "99999"}}).ok());
-  tiered.restart();
+  for (int count = 0; count < 3; ++count) {
+    tiered.restart();
+    tiered.idle();
+  }
   tiered.bucket().end_outage();
   expect_history(12, 12);
+}
+
+TEST_P(AdoptionOnBackup, AnEmptyCleanupPolicyIsALongerRetention) {
+  ASSERT_TRUE(tiered.alter({{"retention.bytes", "99999"}}).ok() && tiered.saves_topics());
+  tiered.back_up();
+  ASSERT_TRUE(tiered.alter({{"cleanup.policy", ""}}).ok() && tiered.saves_topics());
+  tiered.restart_on_backup();
+  ASSERT_TRUE(stops());
+  EXPECT_TRUE(mentions(adopt(), "run `braid topic alter --config retention.bytes=-1 t`"));
+  ASSERT_TRUE(tiered.alter({{"cleanup.policy", ""}}).ok());
+  EXPECT_EQ(adopt().report.problems, std::vector<std::string>());
 }
 
 TEST_P(AdoptionOnBackup, LaterUploadsAreNoticedWithoutAnUpload) {

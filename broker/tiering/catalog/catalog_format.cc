@@ -72,9 +72,8 @@ protocol::Bytes encode_saved_topics(const SavedTopics& saved) {
                       topic.uploaded_partitions});
   }
   const std::vector<std::string_view> untiered(saved.untiered.begin(), saved.untiered.end());
-  return encode_catalog_file(kSavedTopicsMagic,
-                             Data{saved.cluster_id, saved.producer_id_floor, defaults, topics, saved.version.restores,
-                                  saved.version.index, saved.untiered_count, untiered});
+  return encode_catalog_file(kSavedTopicsMagic, Data{saved.cluster_id, saved.producer_id_floor, defaults, topics,
+                                                     saved.revision, saved.untiered_count, untiered});
 }
 
 std::optional<SavedTopics> decode_saved_topics(protocol::ByteView bytes) {
@@ -82,7 +81,7 @@ std::optional<SavedTopics> decode_saved_topics(protocol::ByteView bytes) {
   protocol::SavedTopicsData data;
   if (!decode_catalog_file(kSavedTopicsMagic, bytes, arena, data) || data.producer_id_floor < 0) return std::nullopt;
   SavedTopics saved{std::string(data.cluster_id), data.producer_id_floor};
-  saved.version = {data.metadata_restores, data.metadata_index};
+  saved.revision = data.revision;
   saved.untiered_count = data.untiered_count;
   saved.untiered.assign(data.untiered.begin(), data.untiered.end());
   for (const auto& each : data.defaults) saved.defaults.emplace(each.key, each.value);

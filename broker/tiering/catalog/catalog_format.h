@@ -29,25 +29,17 @@ struct SavedTopic {
   bool operator==(const SavedTopic&) const = default;
 };
 
-/// A point in the history of a cluster's metadata.
-struct MetadataVersion {
-  std::int64_t restores = 0;  // how often `braid restore-metadata` has run; -1 on a single broker
-  std::int64_t index = 0;     // 0 if it is unknown
-
-  bool operator==(const MetadataVersion&) const = default;
-};
-
 struct SavedTopics {
   std::string cluster_id = {};
   std::int64_t producer_id_floor = 0;
   OwnConfigs defaults = {};  // the brokers' values of the topic keys
   std::vector<SavedTopic> topics = {};
-  MetadataVersion version = {};
+  std::int64_t revision = 0;  // see TieringImage::catalog_revision
   std::int64_t untiered_count = 0;
   std::vector<std::string> untiered = {};  // the names of the first of them
 
-  /// Below feature level 5, a catalog has no version, no untiered topics and no checkpoints.
-  bool is_extended() const { return version.index > 0; }
+  /// Below feature level 5, a catalog has no revision, no untiered topics and no checkpoints.
+  bool is_extended() const { return revision > 0; }
 
   bool operator==(const SavedTopics&) const = default;
 };

@@ -175,15 +175,14 @@ boost::asio::awaitable<bool> CatalogSaver::save_changes() {
   const std::chrono::milliseconds interval{std::max(offsets_interval_ms_, context_.config().task_interval_ms)};
   const bool are_offsets_due = now - interval >= offsets_saved_at_;
   const bool are_topics_due = std::exchange(topics_may_differ_, false) && saves_topics(*context_.metadata.image());
-  const MetadataVersion version = metadata_version(context_.metadata);
   const auto image = co_await context_.durable_image();
   if (image == nullptr) co_return false;
   Round round;
-  if (are_topics_due) add_topics(*image, version, round);
-  if (are_offsets_due) co_await add_offsets(*image, round);
-  if (saves_extended_catalog(*image)) co_await add_checkpoints(*image, round);
   bool is_stored = true;
-  if (!round.sections.empty()) is_stored = co_await store_round(*image, round);
+  if (are_topics_due) is_stored = co_await add_topics(*image, round);
+  if (is_stored && are_offsets_due) co_await add_offsets(*image, round);
+  if (is_stored && saves_extended_catalog(*image)) co_await add_checkpoints(*image, round);
+  if (is_stored && !round.sections.empty()) is_stored = co_await store_round(*image, round);
   if (!is_stored) {
     // A failed request may have taken effect, so the content that was saved before is no longer certain to be there.
     for (const auto& each : round.fingerprints) saved_.erase(each.first);
@@ -195,15 +194,33 @@ boost::asio::awaitable<bool> CatalogSaver::save_changes() {
   co_return round.is_complete;
 }
 
-void CatalogSaver::add_topics(const MetadataImage& image, MetadataVersion version, Round& round) const {
+boost::asio::awaitable<bool> CatalogSaver::add_topics(const MetadataImage& image, Round& round) {
   SavedTopics saved = topics_to_save(image, context_.metadata.state());
   if (saves_extended_catalog(image)) add_untiered_topics(image, saved);
-  if (!add_section(kTopicsSection, 0, encode_saved_topics(saved), round) || !saves_extended_catalog(image)) return;
-  saved.version = version;  // a new version alone is no reason to save
+  if (!add_section(kTopicsSection, 0, encode_saved_topics(saved), round) || !saves_extended_catalog(image))
+    co_return true;
+  const bool is_committed = co_await commit_revision(image, round.fingerprints.at(kTopicsSection));
+  if (!is_committed) co_return false;
+  saved.revision = revision_;
   round.sections.back().content = encode_saved_topics(saved);
   CatalogSection copy = round.sections.back();
   copy.is_checkpoint = true;
   round.sections.insert(round.sections.begin(), std::move(copy));
+  co_return true;
+}
+
+/// The commit follows `image`, so any metadata with this revision has seen these topics. A retry commits nothing.
+boost::asio::awaitable<bool> CatalogSaver::commit_revision(const MetadataImage& image, Fingerprint topics) {
+  if (revision_ != 0 && revision_ == image.tiering->catalog_revision && revised_topics_ == topics) co_return true;
+  std::int64_t raised = 0;
+  const std::function<void(TieringDecision&)> decide = [&](TieringDecision& decision) {
+    raised = decision.raise_catalog_revision();
+  };
+  const protocol::Result<void> committed = co_await context_.commit(decide);
+  if (committed.has_error()) co_return false;
+  revision_ = raised;
+  revised_topics_ = topics;
+  co_return true;
 }
 
 boost::asio::awaitable<void> CatalogSaver::add_checkpoints(const MetadataImage& image, Round& round) {

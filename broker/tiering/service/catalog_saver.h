@@ -47,7 +47,9 @@ class CatalogSaver {
   boost::asio::awaitable<void> run();
   /// Returns false after a failure.
   boost::asio::awaitable<bool> save_changes();
-  void add_topics(const MetadataImage& image, MetadataVersion version, Round& round) const;
+  /// Returns false if their revision could not be committed.
+  boost::asio::awaitable<bool> add_topics(const MetadataImage& image, Round& round);
+  boost::asio::awaitable<bool> commit_revision(const MetadataImage& image, Fingerprint topics);
   boost::asio::awaitable<void> add_checkpoints(const MetadataImage& image, Round& round);
   boost::asio::awaitable<void> add_offsets(const MetadataImage& image, Round& round);
   boost::asio::awaitable<void> add_groups(std::shared_ptr<CoordinatorLog> led, std::int32_t section,
@@ -67,6 +69,8 @@ class CatalogSaver {
   std::map<std::int32_t, std::weak_ptr<CoordinatorLog>> logs_;  // of the sections in checkpoints_
   protocol::Instant log_ends_at_;                               // the next attempt after a failure
   std::map<std::int32_t, Fingerprint> saved_;
+  std::int64_t revision_ = 0;   // the last that this process has committed
+  Fingerprint revised_topics_;  // which it stands for
   bool topics_may_differ_ = true;
   std::int64_t offsets_interval_ms_ = 0;
   protocol::Instant offsets_saved_at_ = protocol::Instant::min();

@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 #include <algorithm>
 #include <atomic>
+#include "broker/config/resource_key.h"
 #include "broker/config/value.h"
-#include "broker/metadata/applied_metadata.h"
 #include "broker/tiering/manifest/stored_partition.h"
 #include "broker/tiering/service/on_threads.h"
 
@@ -34,56 +34,61 @@ ObjectResult<FoundCatalog> load_own_catalog(ObjectStore& store, const std::strin
   return found;
 }
 
-/// Whether a further process of the writer's broker has begun and ended. Its records have raised the metadata's
-/// version, although it may never have seen the bucket.
-bool has_retired_successor(WriterId id, const RemoteWriters& writers) {
-  const RemoteWriter* const writer = writers.find(id).get();
-  return writer == nullptr || std::ranges::any_of(writers, [writer](const auto& other) {
-           return other->broker == writer->broker && other->started_ms == writer->retired_ms &&
-                  other->retired_ms != INT64_MAX;
-         });
-}
-
 struct ShorterRetention {
   const TopicImage* topic = nullptr;
   std::string_view key;
-  std::int64_t saved_limit = 0;  // as for retention_limit()
+  std::int64_t saved_limit = 0;  // INT64_MAX if there is none
 };
+
+/// No limit is INT64_MAX.
+std::int64_t parse_retention_limit(std::string_view text) {
+  const std::int64_t limit = parse_integer(text).value_or(-1);
+  return limit < 0 ? INT64_MAX : limit;
+}
+
+std::int64_t current_retention_limit(const MetadataImage& image, const TopicImage& topic, std::string_view key) {
+  if (!topic.settings->deletes) return INT64_MAX;
+  const auto text = value_in_force(*find_resource_key(ConfigResource::kTopic, key), topic.configs, *image.broker);
+  return parse_retention_limit(text.value_or(""));
+}
+
+/// Nothing if the catalog does not tell.
+std::optional<std::int64_t> saved_retention_limit(const SavedTopics& saved, const SavedTopic& topic,
+                                                  std::string_view key) {
+  const auto value_of = [&](std::string_view name) -> const std::string* {
+    const OwnConfigs& source = topic.configs.contains(name) ? topic.configs : saved.defaults;
+    const auto entry = source.find(name);
+    return entry != source.end() ? &entry->second : nullptr;
+  };
+  if (const std::string* const policy = value_of("cleanup.policy"); policy != nullptr && trimmed(*policy).empty())
+    return INT64_MAX;
+  const std::string* const limit = value_of(key);
+  return limit != nullptr ? std::optional(parse_retention_limit(*limit)) : std::nullopt;
+}
 
 std::vector<ShorterRetention> find_shorter_retentions(const SavedTopics& saved, const MetadataImage& image) {
   std::vector<ShorterRetention> found;
   for (const SavedTopic& each : saved.topics) {
     const TopicImage* const topic = image.find(each.id);
     if (topic == nullptr || topic->settings->tiering == nullptr) continue;
-    for (const std::string_view key : kRetentionKeys) {
-      const OwnConfigs& source = each.configs.contains(key) ? each.configs : saved.defaults;
-      const auto entry = source.find(key);
-      const std::optional<std::int64_t> value = entry != source.end() ? parse_integer(entry->second) : std::nullopt;
-      if (!value) continue;
-      const std::int64_t limit = *value < 0 ? INT64_MAX : *value;
-      if (limit > retention_limit(image, *topic, key)) found.push_back({topic, key, limit});
+    for (const std::string_view key : {"retention.ms", "retention.bytes"}) {
+      const std::optional<std::int64_t> limit = saved_retention_limit(saved, each, key);
+      if (limit && *limit > current_retention_limit(image, *topic, key)) found.push_back({topic, key, *limit});
     }
   }
   return found;
 }
 
-/// A longer retention in the catalog is harmless if the metadata is known to be newer: the operator has lowered it.
-bool has_later_retention(SavedTopics saved, const MetadataImage& image, MetadataVersion started_at,
-                         const RetentionHistory& history) {
-  if (saved.is_extended() && saved.version.restores == started_at.restores && saved.version.index <= started_at.index)
-    return false;
+/// A longer retention in the catalog is harmless if the metadata has its revision: the operator has lowered it since.
+bool has_later_retention(SavedTopics saved, const MetadataImage& image) {
+  if (saved.is_extended() && saved.revision <= image.tiering->catalog_revision) return false;
   if (!saved.is_extended()) saved.defaults.clear();  // a restart may have changed them
-  return std::ranges::any_of(find_shorter_retentions(saved, image), [&history](const ShorterRetention& each) {
-    return !history.has_reached(each.topic->id, each.key, each.saved_limit);
-  });
+  return !find_shorter_retentions(saved, image).empty();
 }
 
-Accusations judge_own_catalog(ObjectStore& store, const FoundCatalog& found, const MetadataImage& image,
-                              MetadataVersion started_at, const RetentionHistory& history) {
+Accusations judge_own_catalog(ObjectStore& store, const FoundCatalog& found, const MetadataImage& image) {
   const RemoteWriters& writers = image.tiering->writers;
-  // A cluster's count of restores shows a rollback after any number of restarts.
-  if (!image.clustered() && has_retired_successor(found.upload.writer, writers)) started_at.index = 0;
-  if (has_later_retention(found.saved, image, started_at, history)) return accuse_writer(found.upload, writers);
+  if (has_later_retention(found.saved, image)) return accuse_writer(found.upload, writers);
   // In a cluster, brokers that return may still add these to the metadata. The controller judges them when it saves.
   if (image.clustered()) return std::vector<UploadId>();
   TRY(const bool is_ahead, has_unknown_partitions(store, found.saved, image));
@@ -144,12 +149,6 @@ Accusations judge_partitions(ObjectStore& store, std::vector<ComparedPartition>&
 
 }  // namespace
 
-MetadataVersion metadata_version(MetadataLog& metadata) {
-  const std::optional<ClusterMembership>& member = metadata.applied().membership();
-  if (metadata.clustered() && member) return {member->position.generation, member->position.index};
-  return {-1, metadata.log().view().end.value};
-}
-
 ObjectResult<bool> has_unknown_partitions(ObjectStore& store, const SavedTopics& saved, const MetadataImage& image) {
   for (const SavedTopic& each : saved.topics) {
     if (each.generation.unset() || image.tiering->ended.find(each.generation) != nullptr) continue;
@@ -173,8 +172,7 @@ std::vector<std::string> commands_to_keep_retention(const SavedTopics& saved, co
   return commands;
 }
 
-boost::asio::awaitable<Accusations> detect_rollback(TieringContext& context, MetadataVersion started_at,
-                                                    const RetentionHistory& history) {
+boost::asio::awaitable<Accusations> detect_rollback(TieringContext& context) {
   TaskControl control;
   const std::string folder = store_folder(context.cluster_id(), context.metadata.image()->tiering->store.id);
   ObjectResult<FoundCatalog> catalog;
@@ -191,9 +189,8 @@ boost::asio::awaitable<Accusations> detect_rollback(TieringContext& context, Met
   const auto image = context.metadata.image();
   std::vector<ComparedPartition> partitions = partitions_to_compare(context.registry, *image);
   const std::size_t threads = context.config().uploads_max;
-  // It runs on another thread, while the lane adds to the history.
-  const TieringContext::Work judge = [&, until_now = history] {
-    accusations = judge_own_catalog(*context.store, *catalog, *image, started_at, until_now);
+  const TieringContext::Work judge = [&] {
+    accusations = judge_own_catalog(*context.store, *catalog, *image);
     if (accusations.has_value() && accusations->empty())
       accusations = judge_partitions(*context.store, partitions, image->tiering->writers, threads);
   };

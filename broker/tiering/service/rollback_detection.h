@@ -3,13 +3,9 @@
 #include <string>
 #include <vector>
 #include "broker/tiering/catalog/catalog.h"
-#include "broker/tiering/service/retention_history.h"
 #include "broker/tiering/service/tiering_context.h"
 
 namespace braid::broker {
-
-/// The version of the metadata that this broker has applied. Lane only.
-MetadataVersion metadata_version(MetadataLog& metadata);
 
 /// Whether a catalog has a topic or partition that the metadata has never heard of. This happens if the broker runs on
 /// a backup of its data directory, and replacing the catalog would make their objects unreachable. It blocks.
@@ -19,10 +15,7 @@ ObjectResult<bool> has_unknown_partitions(ObjectStore& store, const SavedTopics&
 std::vector<std::string> commands_to_keep_retention(const SavedTopics& saved, const MetadataImage& image);
 
 /// Compares the bucket with the metadata, before this process changes either tier. It accuses the writers of what the
-/// metadata is too old for. `started_at` is the version with which the process began, and `history` covers the time
-/// since. Lane only.
-boost::asio::awaitable<ObjectResult<std::vector<UploadId>>> detect_rollback(TieringContext& context,
-                                                                            MetadataVersion started_at,
-                                                                            const RetentionHistory& history);
+/// metadata is too old for. Lane only.
+boost::asio::awaitable<ObjectResult<std::vector<UploadId>>> detect_rollback(TieringContext& context);
 
 }  // namespace braid::broker

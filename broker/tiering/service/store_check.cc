@@ -30,14 +30,12 @@ void log_foreign_writers(const TieringImage& tiering) {
 }  // namespace
 
 void StoreCheck::start() {
-  started_at_ = metadata_version(context_.metadata);
   log_foreign_writers(*context_.metadata.image()->tiering);
   spawn(context_.lane.loop(), probe());
   spawn(context_.lane.loop(), run());
 }
 
 void StoreCheck::metadata_changed(const MetadataChange& change) {
-  if (!has_compared_) retentions_.observe(change);
   if (change.before.tiering->foreign_writers == 0) log_foreign_writers(*change.after.tiering);
   if (change.before.tiering != change.after.tiering || change.before.tiered.size() != change.after.tiered.size())
     work_.fire();
@@ -94,7 +92,6 @@ boost::asio::awaitable<bool> StoreCheck::take_next_step() {
     if (!has_marker) co_return false;
     if (!has_compared_) has_compared_ = co_await compare_with_bucket();
     if (!has_compared_) co_return false;
-    retentions_ = {};
     context_.health.succeeded(StoreActivity::kIdentity);
     if (identity.marked_by != 0) {
       verified_ = identity;
@@ -138,7 +135,7 @@ boost::asio::awaitable<bool> StoreCheck::use_marker(StoreIdentity identity) {
 }
 
 boost::asio::awaitable<bool> StoreCheck::compare_with_bucket() {
-  const ObjectResult<std::vector<UploadId>> suspects = co_await detect_rollback(context_, started_at_, retentions_);
+  const ObjectResult<std::vector<UploadId>> suspects = co_await detect_rollback(context_);
   if (suspects.has_error()) context_.health.failed(StoreActivity::kIdentity, suspects.error());
   if (suspects.has_error() || suspects->empty()) co_return suspects.has_value();
   const std::function<void(TieringDecision&)> decide = [&](TieringDecision& decision) {

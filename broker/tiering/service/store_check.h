@@ -3,8 +3,6 @@
 #include <boost/asio/awaitable.hpp>
 
 #include "broker/runtime/trigger.h"
-#include "broker/tiering/catalog/catalog_format.h"
-#include "broker/tiering/service/retention_history.h"
 #include "broker/tiering/service/tiering_context.h"
 
 namespace braid::broker {
@@ -34,8 +32,6 @@ class StoreCheck {
   TieringContext& context_;
   Trigger work_;
   StoreIdentity verified_;
-  MetadataVersion started_at_;
-  RetentionHistory retentions_;  // from the start until the comparison
   bool has_compared_ = false;
 };
 
