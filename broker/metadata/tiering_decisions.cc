@@ -61,6 +61,12 @@ void TieringDecision::release_store() {
   change_.store = {};
 }
 
+// The time orders the revisions of histories that have diverged at a rollback. Within one history, any clock will do.
+std::int64_t TieringDecision::raise_catalog_revision() {
+  change_.catalog_revision = std::max(image_.tiering->catalog_revision + 1, now_ms_);
+  return change_.catalog_revision;
+}
+
 const RemoteTopic* TieringDecision::find_live(const EndedGeneration& generation) const {
   const TopicImage* const topic = image_.find(generation.topic);
   const RemoteTopic* const remote = topic != nullptr ? topic->settings->remote.get() : nullptr;

@@ -32,7 +32,7 @@ class TieringDecision {
   /// Schedules the deletion of the marker, if no topic needs the store any more.
   void release_store();
   /// Returns the new revision.
-  std::int64_t raise_catalog_revision() { return change_.catalog_revision = image_.tiering->catalog_revision + 1; }
+  std::int64_t raise_catalog_revision();
   /// Records the writers of those manifests that are still suspect. They were found in this generation and partition.
   void confirm_suspects(const EndedGeneration& where, std::int32_t index, std::span<const UploadId> suspects);
   /// The same for files that belong to no partition, and for the results of accuse_writer().

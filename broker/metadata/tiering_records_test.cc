@@ -118,9 +118,11 @@ TEST(TieringRecords, TheStateSurvivesOtherChangesAndASnapshot) {
   set_remote(state, state_after(2));
   replay(state, {record_of_config(ConfigResource::kTopic, "t", "retention.ms", "5"),
                  record_of_config(ConfigResource::kBroker, "", "log.retention.bytes", "7")});
-  TieringDecision raise(*state.image(), 40);
-  EXPECT_EQ(raise.raise_catalog_revision(), 1);
-  replay(state, raise.records());
+  for (const auto& [now_ms, revision] : {std::pair(40, 40), std::pair(30, 41)}) {
+    TieringDecision raise(*state.image(), now_ms);
+    EXPECT_EQ(raise.raise_catalog_revision(), revision);
+    replay(state, raise.records());
+  }
   TieringDecision decision(*state.image(), 50);
   decision.register_writer(42);
   replay(state, decision.records());
@@ -128,7 +130,7 @@ TEST(TieringRecords, TheStateSurvivesOtherChangesAndASnapshot) {
   replay(copy, state.all_records());
   EXPECT_EQ(remote_of(copy), state_after(2));
   EXPECT_EQ(copy.image()->tiering->store, state.image()->tiering->store);
-  EXPECT_EQ(copy.image()->tiering->catalog_revision, 1);
+  EXPECT_EQ(copy.image()->tiering->catalog_revision, 41);
   EXPECT_EQ(copy.all_records(), state.all_records());
 }
 

@@ -7,6 +7,8 @@
 
 #include "broker/metadata/tiering_records.h"
 #include "broker/testing/remote_jobs.h"
+#include "broker/tiering/catalog/catalog_format.h"
+#include "broker/tiering/manifest/object_keys.h"
 #include "broker/tiering/manifest/stored_partition.h"
 #include "broker/tiering/rules/limits.h"
 #include "broker/tiering/service/tiering.h"
@@ -290,6 +292,29 @@ TEST_P(AdoptionOnBackup, ARetentionThatWasLoweredDuringAnOutageIsNoRollback) {
   }
   tiered.bucket().end_outage();
   expect_history(12, 12);
+}
+
+TEST_P(AdoptionOnBackup, WithoutARevisionOnlyALoweringSinceTheStartIsNoRollback) {
+  const auto restart_during_outage_without_revision = [&] {
+    ASSERT_TRUE(tiered.saves_topics());
+    const protocol::Uuid store = tiered.node().node().metadata.image()->tiering->store.id;
+    const std::string key = tiered.bucket().keys(store_folder(cluster_id(), store) + "topics/").front();
+    SavedTopics saved = decode_saved_topics(tiered.bucket().find(key).value()).value();
+    saved.revision = 0;
+    ASSERT_TRUE(put_object(tiered.bucket(), key, encode_saved_topics(saved)).has_value());
+    tiered.bucket().begin_outage();
+    tiered.restart();
+  };
+  restart_during_outage_without_revision();
+  ASSERT_TRUE(tiered.alter({{"retention.bytes", "99999"}}).ok());
+  tiered.bucket().end_outage();
+  expect_history(12, 12);
+
+  restart_during_outage_without_revision();
+  ASSERT_TRUE(tiered.alter({{"retention.bytes", "88888"}}).ok());
+  tiered.restart();
+  tiered.bucket().end_outage();
+  EXPECT_TRUE(stops());
 }
 
 TEST_P(AdoptionOnBackup, AnEmptyCleanupPolicyIsALongerRetention) {

@@ -140,6 +140,12 @@ std::size_t hash_of_section(protocol::ByteView content) {
 
 }  // namespace
 
+void CatalogSaver::Round::postpone_last_section() {
+  fingerprints.erase(sections.back().section);
+  sections.pop_back();
+  is_complete = false;
+}
+
 void CatalogSaver::start() { spawn(context_.lane.loop(), run()); }
 
 void CatalogSaver::metadata_changed(const MetadataChange& change) {
@@ -178,11 +184,11 @@ boost::asio::awaitable<bool> CatalogSaver::save_changes() {
   const auto image = co_await context_.durable_image();
   if (image == nullptr) co_return false;
   Round round;
+  if (are_topics_due) co_await add_topics(*image, round);
+  if (are_offsets_due) co_await add_offsets(*image, round);
+  if (saves_extended_catalog(*image)) co_await add_checkpoints(*image, round);
   bool is_stored = true;
-  if (are_topics_due) is_stored = co_await add_topics(*image, round);
-  if (is_stored && are_offsets_due) co_await add_offsets(*image, round);
-  if (is_stored && saves_extended_catalog(*image)) co_await add_checkpoints(*image, round);
-  if (is_stored && !round.sections.empty()) is_stored = co_await store_round(*image, round);
+  if (!round.sections.empty()) is_stored = co_await store_round(*image, round);
   if (!is_stored) {
     // A failed request may have taken effect, so the content that was saved before is no longer certain to be there.
     for (const auto& each : round.fingerprints) saved_.erase(each.first);
@@ -194,19 +200,21 @@ boost::asio::awaitable<bool> CatalogSaver::save_changes() {
   co_return round.is_complete;
 }
 
-boost::asio::awaitable<bool> CatalogSaver::add_topics(const MetadataImage& image, Round& round) {
+boost::asio::awaitable<void> CatalogSaver::add_topics(const MetadataImage& image, Round& round) {
   SavedTopics saved = topics_to_save(image, context_.metadata.state());
   if (saves_extended_catalog(image)) add_untiered_topics(image, saved);
-  if (!add_section(kTopicsSection, 0, encode_saved_topics(saved), round) || !saves_extended_catalog(image))
-    co_return true;
+  if (!add_section(kTopicsSection, 0, encode_saved_topics(saved), round) || !saves_extended_catalog(image)) co_return;
   const bool is_committed = co_await commit_revision(image, round.fingerprints.at(kTopicsSection));
-  if (!is_committed) co_return false;
+  if (!is_committed) {
+    round.postpone_last_section();
+    topics_may_differ_ = true;
+    co_return;
+  }
   saved.revision = revision_;
   round.sections.back().content = encode_saved_topics(saved);
   CatalogSection copy = round.sections.back();
   copy.is_checkpoint = true;
   round.sections.insert(round.sections.begin(), std::move(copy));
-  co_return true;
 }
 
 /// The commit follows `image`, so any metadata with this revision has seen these topics. A retry commits nothing.
@@ -275,9 +283,7 @@ boost::asio::awaitable<void> CatalogSaver::add_groups(std::shared_ptr<Coordinato
     round.logs.push_back(led);
     logs_[section] = led;
   } else {
-    round.sections.pop_back();
-    round.fingerprints.erase(section);
-    round.is_complete = false;
+    round.postpone_last_section();
   }
 }
 

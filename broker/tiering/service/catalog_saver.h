@@ -42,13 +42,14 @@ class CatalogSaver {
     std::vector<std::shared_ptr<CoordinatorLog>> logs = {};  // of those sections
     bool is_complete = true;
     std::map<std::int32_t, Fingerprint> fingerprints = {};
+
+    void postpone_last_section();
   };
 
   boost::asio::awaitable<void> run();
   /// Returns false after a failure.
   boost::asio::awaitable<bool> save_changes();
-  /// Returns false if their revision could not be committed.
-  boost::asio::awaitable<bool> add_topics(const MetadataImage& image, Round& round);
+  boost::asio::awaitable<void> add_topics(const MetadataImage& image, Round& round);
   boost::asio::awaitable<bool> commit_revision(const MetadataImage& image, Fingerprint topics);
   boost::asio::awaitable<void> add_checkpoints(const MetadataImage& image, Round& round);
   boost::asio::awaitable<void> add_offsets(const MetadataImage& image, Round& round);

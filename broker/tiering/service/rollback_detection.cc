@@ -80,15 +80,18 @@ std::vector<ShorterRetention> find_shorter_retentions(const SavedTopics& saved, 
 }
 
 /// A longer retention in the catalog is harmless if the metadata has its revision: the operator has lowered it since.
-bool has_later_retention(SavedTopics saved, const MetadataImage& image) {
-  if (saved.is_extended() && saved.revision <= image.tiering->catalog_revision) return false;
-  if (!saved.is_extended()) saved.defaults.clear();  // a restart may have changed them
-  return !find_shorter_retentions(saved, image).empty();
+/// Without a revision, only a change since this process began shows that.
+bool has_later_retention(SavedTopics saved, const MetadataImage& image, const MetadataImage& at_start) {
+  if (saved.is_extended())
+    return saved.revision > image.tiering->catalog_revision && !find_shorter_retentions(saved, image).empty();
+  saved.defaults.clear();  // a restart may have changed them
+  return !find_shorter_retentions(saved, image).empty() && !find_shorter_retentions(saved, at_start).empty();
 }
 
-Accusations judge_own_catalog(ObjectStore& store, const FoundCatalog& found, const MetadataImage& image) {
+Accusations judge_own_catalog(ObjectStore& store, const FoundCatalog& found, const MetadataImage& image,
+                              const MetadataImage& at_start) {
   const RemoteWriters& writers = image.tiering->writers;
-  if (has_later_retention(found.saved, image)) return accuse_writer(found.upload, writers);
+  if (has_later_retention(found.saved, image, at_start)) return accuse_writer(found.upload, writers);
   // In a cluster, brokers that return may still add these to the metadata. The controller judges them when it saves.
   if (image.clustered()) return std::vector<UploadId>();
   TRY(const bool is_ahead, has_unknown_partitions(store, found.saved, image));
@@ -172,7 +175,7 @@ std::vector<std::string> commands_to_keep_retention(const SavedTopics& saved, co
   return commands;
 }
 
-boost::asio::awaitable<Accusations> detect_rollback(TieringContext& context) {
+boost::asio::awaitable<Accusations> detect_rollback(TieringContext& context, const MetadataImage& at_start) {
   TaskControl control;
   const std::string folder = store_folder(context.cluster_id(), context.metadata.image()->tiering->store.id);
   ObjectResult<FoundCatalog> catalog;
@@ -190,7 +193,7 @@ boost::asio::awaitable<Accusations> detect_rollback(TieringContext& context) {
   std::vector<ComparedPartition> partitions = partitions_to_compare(context.registry, *image);
   const std::size_t threads = context.config().uploads_max;
   const TieringContext::Work judge = [&] {
-    accusations = judge_own_catalog(*context.store, *catalog, *image);
+    accusations = judge_own_catalog(*context.store, *catalog, *image, at_start);
     if (accusations.has_value() && accusations->empty())
       accusations = judge_partitions(*context.store, partitions, image->tiering->writers, threads);
   };

@@ -15,7 +15,8 @@ ObjectResult<bool> has_unknown_partitions(ObjectStore& store, const SavedTopics&
 std::vector<std::string> commands_to_keep_retention(const SavedTopics& saved, const MetadataImage& image);
 
 /// Compares the bucket with the metadata, before this process changes either tier. It accuses the writers of what the
-/// metadata is too old for. Lane only.
-boost::asio::awaitable<ObjectResult<std::vector<UploadId>>> detect_rollback(TieringContext& context);
+/// metadata is too old for. `at_start` is the image with which the process began. Lane only.
+boost::asio::awaitable<ObjectResult<std::vector<UploadId>>> detect_rollback(TieringContext& context,
+                                                                            const MetadataImage& at_start);
 
 }  // namespace braid::broker

@@ -30,7 +30,8 @@ void log_foreign_writers(const TieringImage& tiering) {
 }  // namespace
 
 void StoreCheck::start() {
-  log_foreign_writers(*context_.metadata.image()->tiering);
+  at_start_ = context_.metadata.image();
+  log_foreign_writers(*at_start_->tiering);
   spawn(context_.lane.loop(), probe());
   spawn(context_.lane.loop(), run());
 }
@@ -90,8 +91,11 @@ boost::asio::awaitable<bool> StoreCheck::take_next_step() {
   if (is_registered) {
     const bool has_marker = co_await use_marker(identity);
     if (!has_marker) co_return false;
-    if (!has_compared_) has_compared_ = co_await compare_with_bucket();
-    if (!has_compared_) co_return false;
+    if (at_start_ != nullptr) {
+      const bool has_compared = co_await compare_with_bucket();
+      if (!has_compared) co_return false;
+      at_start_ = nullptr;
+    }
     context_.health.succeeded(StoreActivity::kIdentity);
     if (identity.marked_by != 0) {
       verified_ = identity;
@@ -135,7 +139,7 @@ boost::asio::awaitable<bool> StoreCheck::use_marker(StoreIdentity identity) {
 }
 
 boost::asio::awaitable<bool> StoreCheck::compare_with_bucket() {
-  const ObjectResult<std::vector<UploadId>> suspects = co_await detect_rollback(context_);
+  const ObjectResult<std::vector<UploadId>> suspects = co_await detect_rollback(context_, *at_start_);
   if (suspects.has_error()) context_.health.failed(StoreActivity::kIdentity, suspects.error());
   if (suspects.has_error() || suspects->empty()) co_return suspects.has_value();
   const std::function<void(TieringDecision&)> decide = [&](TieringDecision& decision) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
+#include <memory>
 
 #include "broker/runtime/trigger.h"
 #include "broker/tiering/service/tiering_context.h"
@@ -32,7 +33,7 @@ class StoreCheck {
   TieringContext& context_;
   Trigger work_;
   StoreIdentity verified_;
-  bool has_compared_ = false;
+  std::shared_ptr<const MetadataImage> at_start_;  // null once the bucket has been compared
 };
 
 }  // namespace braid::broker
