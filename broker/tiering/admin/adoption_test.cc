@@ -301,7 +301,7 @@ TEST_P(AdoptionOnBackup, WithoutARevisionOnlyALoweringSinceTheStartIsNoRollback)
     const std::string key = tiered.bucket().keys(store_folder(cluster_id(), store) + "topics/").front();
     SavedTopics saved = decode_saved_topics(tiered.bucket().find(key).value()).value();
     saved.revision = 0;
-    ASSERT_TRUE(put_object(tiered.bucket(), key, encode_saved_topics(saved)).has_value());
+    tiered.bucket().set(key, encode_saved_topics(saved));
     tiered.bucket().begin_outage();
     tiered.restart();
   };
