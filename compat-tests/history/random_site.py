@@ -195,7 +195,7 @@ class Site:
         name, gap = topic.view if tag else topic.name, topic.gaps.get(index, range(0))
         offset, served, obstacle = max(begin, self.offset(topic, index, EARLIEST)), [], ""
         while not obstacle:
-            offset = gap.stop if offset in gap else offset
+            offset = min(gap.stop, self.offset(topic, index)) if offset in gap else offset  # a log ends before a lost last object
             wanted = {"topic": name, "partitions": [{"partition": index, "fetch_offset": offset, "partition_max_bytes": 1 << 20}]}
             response = ask(self.brokers[node_id].port, "fetch", 11, replica_id=-1, isolation_level=1, min_bytes=1, topics=[wanted])
             found = response["responses"][0]["partitions"][0] if response else {"error_code": "of the connection"}
