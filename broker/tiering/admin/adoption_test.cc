@@ -298,7 +298,9 @@ TEST_P(AdoptionOnBackup, WithoutARevisionOnlyALoweringSinceTheStartIsNoRollback)
   const auto restart_during_outage_without_revision = [&] {
     ASSERT_TRUE(tiered.saves_topics());
     const protocol::Uuid store = tiered.node().node().metadata.image()->tiering->store.id;
-    const std::string key = tiered.bucket().keys(store_folder(cluster_id(), store) + "topics/").front();
+    const std::string folder = store_folder(cluster_id(), store);
+    for (const std::string& copy : tiered.bucket().keys(folder + "checkpoint-topics/")) tiered.bucket().erase(copy);
+    const std::string key = tiered.bucket().keys(folder + "topics/").front();
     SavedTopics saved = decode_saved_topics(tiered.bucket().find(key).value()).value();
     saved.revision = 0;
     tiered.bucket().set(key, encode_saved_topics(saved));
