@@ -30,7 +30,7 @@ struct CachedRange : boost::intrusive::list_base_hook<boost::intrusive::link_mod
 
   Owner owner;  // the partition whose readers are woken
   Load load;
-  UploadId manifest;             // the partition's, when the load was requested
+  UploadId manifest;             // from which the load has its keys
   bool is_awaited = false;       // a reader has asked for it before it was ready
   bool is_urgent = false;        // a response is held back for it, so it may evict any ready entry
   std::size_t window_bytes = 0;  // how far its reader reads ahead

@@ -45,7 +45,7 @@ ObjectResult<RemoteContent> open_object_at(ObjectStore& store, const RemoteLog& 
         ObjectErrorCause::kNotFound, "use", manifest_key(log.folder, log.manifest),
         "it lists no object for the offsets " + std::to_string(offset.value) + " to " + std::to_string(next.value - 1));
   }
-  return open_listed_object(store, log.folder, std::move(listing), 0);
+  return open_listed_object(store, log.folder, log.manifest, std::move(listing), 0);
 }
 
 ObjectResult<RemoteContent> open_object_by_time(ObjectStore& store, const RemoteLog& log, storage::Offset from,
@@ -55,17 +55,17 @@ ObjectResult<RemoteContent> open_object_by_time(ObjectStore& store, const Remote
   TRY(const std::optional<ManifestEntry> entry, tree.find_object(from, timestamp));
   if (!entry) return RemoteContent{from, log.end};
   const auto listing = std::make_shared<const std::vector<ManifestEntry>>(std::size_t{1}, *entry);
-  TRY(RemoteContent content, open_listed_object(store, log.folder, listing, 0));
+  TRY(RemoteContent content, open_listed_object(store, log.folder, log.manifest, listing, 0));
   content.begin = std::min(content.begin, from);
   return content;
 }
 
-ObjectResult<RemoteContent> open_listed_object(ObjectStore& store, const std::string& folder, ObjectListing listing,
-                                               std::size_t place) {
+ObjectResult<RemoteContent> open_listed_object(ObjectStore& store, const std::string& folder, const UploadId& manifest,
+                                               ObjectListing listing, std::size_t place) {
   const ManifestEntry entry = (*listing)[place];
   std::string key = key_in_folder(folder, entry.name());
   TRY(ObjectIndex index, load_object_index(store, key, entry.summary()));
-  OpenObject object{std::move(key), std::move(index), std::move(listing), place};
+  OpenObject object{std::move(key), std::move(index), std::move(listing), place, manifest};
   return RemoteContent{entry.begin, entry.end, std::make_shared<const OpenObject>(std::move(object))};
 }
 

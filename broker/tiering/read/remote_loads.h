@@ -30,6 +30,7 @@ struct OpenObject {
   ObjectIndex index;
   ObjectListing listing;  // its entry is at `place`, and later objects follow it
   std::size_t place = 0;
+  UploadId manifest;  // that the listing is from. A repair replaces objects in a later one.
 
   std::size_t memory_bytes() const;
 };
@@ -50,8 +51,8 @@ ObjectResult<RemoteContent> open_object_at(ObjectStore& store, const RemoteLog& 
 /// Opens the first object that ends above `from` and has this timestamp or a later one. The content begins at `from`.
 ObjectResult<RemoteContent> open_object_by_time(ObjectStore& store, const RemoteLog& log, storage::Offset from,
                                                 std::int64_t timestamp);
-ObjectResult<RemoteContent> open_listed_object(ObjectStore& store, const std::string& folder, ObjectListing listing,
-                                               std::size_t place);
+ObjectResult<RemoteContent> open_listed_object(ObjectStore& store, const std::string& folder, const UploadId& manifest,
+                                               ObjectListing listing, std::size_t place);
 
 /// The offsets that blocks answer for: from the end of the previous block to their own end.
 storage::BatchOffsets offsets_of(const ObjectIndex& index, BlockRange blocks);

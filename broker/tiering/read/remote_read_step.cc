@@ -20,10 +20,13 @@ RemoteReadStep::RemoteReadStep(RemoteLoader& loader, const Partition& partition,
 
 CachedRange* RemoteReadStep::find(Kind kind, const std::string& name, storage::Offset offset) {
   CachedRange* const entry = loader_.cache(kind).find(name, offset);
-  if (entry == nullptr || entry->state != CachedRange::State::kFailed ||
-      entry->failure != ObjectErrorCause::kNotFound || entry->manifest == log_.manifest)
-    return entry;
+  if (entry == nullptr || entry->state != CachedRange::State::kFailed || entry->manifest == log_.manifest) return entry;
+  if (entry->failure != ObjectErrorCause::kNotFound && entry->failure != ObjectErrorCause::kDamaged) return entry;
   loader_.cache(kind).erase(*entry);
+  // An index of an earlier manifest would lead to the same key again.
+  loader_.cache(Kind::kIndex).erase_if([this](const CachedRange& each) {
+    return each.owner == owner_ && each.content.object != nullptr && each.manifest != log_.manifest;
+  });
   return nullptr;
 }
 
@@ -61,7 +64,7 @@ RemoteLoader::Request RemoteReadStep::blocks_request(const Object& object, std::
           offsets_of(index, blocks),
           range_of(index, blocks).bytes + object->memory_bytes(),
           owner_,
-          log_.manifest,
+          object->manifest,
           [object, blocks](ObjectStore& store) { return load_object_blocks(store, object, blocks); }};
 }
 
@@ -173,10 +176,11 @@ RemoteReadStep::Object RemoteReadStep::open_ahead(const OpenObject& object, stor
   const std::size_t place_end = std::min(listed.size(), object.place + 1 + kRemoteAheadObjectsMax);
   for (std::size_t place = object.place + 1; place < place_end && listed[place].begin < end; ++place) {
     if (find(Kind::kIndex, log_.folder, listed[place].begin) != nullptr) continue;
-    const auto open = [folder = log_.folder, listing = object.listing, place](ObjectStore& store) {
-      return open_listed_object(store, folder, listing, place);
-    };
-    loader_.load_ahead(index_request(log_.folder, {listed[place].begin, listed[place].end}, open));
+    const auto open = [folder = log_.folder, manifest = object.manifest, listing = object.listing, place](
+                          ObjectStore& store) { return open_listed_object(store, folder, manifest, listing, place); };
+    RemoteLoader::Request request = index_request(log_.folder, {listed[place].begin, listed[place].end}, open);
+    request.manifest = object.manifest;
+    loader_.load_ahead(std::move(request));
   }
   CachedRange* const next = find(Kind::kIndex, log_.folder, from);
   if (next == nullptr && object.place + 1 == listed.size()) {

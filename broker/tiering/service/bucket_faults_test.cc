@@ -1,6 +1,8 @@
 #include <gtest/gtest.h>
 #include <random>
 #include "broker/directories/expiry_approvals.h"
+#include "broker/partition/partition_errc.h"
+#include "broker/partition/read/remote_reader.h"
 #include "broker/testing/remote_jobs.h"
 #include "broker/testing/tiered_node.h"
 #include "broker/tiering/service/offset_checkpoints.h"
@@ -77,6 +79,27 @@ TEST_F(BucketFaults, AnObjectThatAlwaysFailsIsUploadedAgain) {
     if (object.begin == Offset{2}) fail_calls(ObjectCall::kGet, key_in_folder(tiered.folder(), object.name()));
   expire_locally();
   expect_all_remote_and_intact();
+}
+
+TEST_F(BucketFaults, ReadersThatHaveCachedTheKeyOfARepairedObjectGetItsReplacement) {
+  const auto read_remotely = [&](std::int64_t offset) {
+    RemoteBatches found;
+    EXPECT_TRUE(tiered.eventually([&] {
+      storage::ReadBudget budget{1 << 20, true};
+      const RemoteReadRequest request{{Offset{offset}, Offset{5}, 1 << 20}, Offset{5}};
+      found = tiered.node().node().registry.remote_reader()->read(tiered.partition(), request, budget);
+      return found.error != make_error_code(PartitionErrc::remote_pending);
+    }));
+    return found.error;
+  };
+  const std::vector<ManifestEntry> objects = tiered.objects();
+  ASSERT_FALSE(read_remotely(0));  // caches the list of all objects
+  tiered.bucket().erase(key_in_folder(tiered.folder(), objects[1].name()));
+  tiered.bucket().damage(key_in_folder(tiered.folder(), objects[3].name()), 100);
+  ASSERT_EQ(read_remotely(3), make_error_code(PartitionErrc::remote_damaged));  // caches the object's index
+  expire_locally();
+  expect_all_remote_and_intact();
+  for (const std::int64_t offset : {3, 0, 1, 2, 3, 4}) EXPECT_FALSE(read_remotely(offset)) << offset;
 }
 
 TEST_F(BucketFaults, ABucketThatIsEmptiedUnderARunningBrokerGetsItsCatalogAndMarkerBack) {
