@@ -12,6 +12,7 @@ from unittest import mock
 from arm64_sysroot import ROOT, SYSROOT
 from harness import broker as harness
 from harness.broker import Broker, run
+from harness.config_calls import BROKER, alter
 from harness.group_calls import GroupClient
 from harness.records_on_the_wire import create_topic
 from upgrade import stored_directories_test as stored
@@ -75,6 +76,7 @@ class Arm64Broker(unittest.TestCase):
             stored.write_round(client, broker.port, "early")
             self.assertEqual(broker.stop(), 0)
         with self.serving(program, settings) as (broker, client):
+            self.assertEqual(alter(client, BROKER, "", "message.max.bytes", "600000"), 0)
             return stored.write_round(client, broker.port, "late"), self.state(broker, client)
 
     def expect_to_open(self, writer, reader):
