@@ -28,8 +28,11 @@ SUITES = ("librdkafka", "librdkafka-848", "franz-go", "kafka-go", "node-rdkafka"
 # Unit tests that start no thread, so ThreadSanitizer has nothing to find in them.
 SINGLE_THREADED = re.compile(r"(wire|records|messages|recode|replication|rebalance|cleaner|inspect)_test\."
                              r"|(store|storage_env)_test\.(\w+/)?(StoreContract|StoreCost|StoreCrash|StoreDamage|StoreDerivedFiles|PowerCutPropertyPart)\.")
-# This death test executes its own program again, which bypasses qemu.
-NOT_EMULATED = {"TieringDecision.AStateThatGoesBackOrCannotBeReplayedFailsACheck"}
+NOT_EMULATED = {
+    # This death test executes its own program again, which bypasses qemu.
+    "TieringDecision.AStateThatGoesBackOrCannotBeReplayedFailsACheck",
+    # These need direct I/O. The statx of qemu 7.2 reports no alignment for it, so Braid falls back to buffered I/O.
+    "PosixFileSystem.SaysWhetherTheDiskGaveDirect", "RestartCost.ReadsFromAnEarlyCheckpointAndSkipsUnwrittenBlocks"}
 
 
 @dataclasses.dataclass(frozen=True)
