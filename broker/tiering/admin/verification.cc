@@ -56,7 +56,7 @@ Outcome<VerificationPlan> plan_own_verification(const RemoteJob& job) {
     if (!wanted.empty() && !wanted.contains(topic->name)) continue;
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {
       const RemotePartition state = remote_state_of(*topic, index);
-      if (!state.has_records()) continue;
+      if (state.manifest.empty()) continue;  // a restore needs the manifest even if it lists no records
       plan.partitions.push_back({&job.store, plan.topics.size(), fmt::format("{}-{}", topic->name, index),
                                  partition_folder(topic->settings->remote->folder, index),
                                  committed_manifest(job.cluster, *topic, index), state.start});

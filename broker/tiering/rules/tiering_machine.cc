@@ -33,7 +33,7 @@ TieringMachine::Task TieringMachine::observe(const TieringFacts& facts, const Lo
   backlog_.observe(facts.stable_end, facts.end, facts.appended_bytes, facts.now_ms);
   if (stage_ != Stage::kIdle) return Task::kNone;
   const RemotePartition& remote = facts.remote;
-  if (!remote.has_records()) {
+  if (remote.manifest.empty()) {
     unchecked_from_.reset();
     lost_.reset();
   }

@@ -58,6 +58,21 @@ TEST_F(BucketFaults, AnEmptiedBucketKeepsTheLocalRecordsAndGetsThemAgainAfterAdo
   expect_all_remote_and_intact();
 }
 
+TEST_F(BucketFaults, APartitionWhoseRecordsHaveExpiredGetsItsLostManifestAgain) {
+  ASSERT_TRUE(tiered.alter({{"retention.ms", "1"}}).ok());
+  ASSERT_TRUE(tiered.eventually([&] { return stored_objects() == 0; }));
+  tiered.idle();
+  for (const std::string& key : tiered.bucket().keys(tiered.folder())) tiered.bucket().erase(key);
+  EXPECT_FALSE(run_job(tiered, {Action::kVerify}).report.problems.empty());
+  run_job(tiered, {Action::kAdopt});
+  const auto has_manifest = [&] {
+    return tiered.bucket().find(manifest_key(tiered.folder(), tiered.remote().manifest)).has_value();
+  };
+  ASSERT_TRUE(tiered.eventually(has_manifest));
+  EXPECT_EQ(tiered.remote().end, Offset{5});
+  EXPECT_EQ(run_job(tiered, {Action::kVerify}).report.problems, std::vector<std::string>());
+}
+
 TEST_F(BucketFaults, AdoptionUploadsLostRecordsAgainBeforeTheirLocalRetentionEnds) {
   tiered.bucket().erase(key_in_folder(tiered.folder(), tiered.objects()[2].name()));
   run_job(tiered, {Action::kAdopt});
