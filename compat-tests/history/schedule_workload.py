@@ -182,7 +182,12 @@ class ScheduleWorkload:
             time.sleep(0.1)
             return self._raise_failures() and last <= {each.key for each in list(self._arrivals)}
 
-        eventually(has_last_records, "the last records")
+        try:
+            eventually(has_last_records, "the last records")
+        except AssertionError as failure:
+            ends = [self._session.offset_at(TARGET, index) for index in range(PARTITIONS)]
+            sent = [self._scheduled[name] for name in last]
+            raise AssertionError(f"{failure}: {sent}; the target ends at {ends}, and the consumer is at {self._positions}") from None
         self._stop_consuming.set()
         self._tasks[2].result()
         violations = list(findings(self._scheduled, self._arrivals))

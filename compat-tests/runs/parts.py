@@ -31,6 +31,8 @@ SINGLE_THREADED = re.compile(r"(wire|records|messages|recode|replication|rebalan
 NOT_EMULATED = {
     # This death test executes its own program again, which bypasses qemu.
     "TieringDecision.AStateThatGoesBackOrCannotBeReplayedFailsACheck",
+    # qemu turns vfork into fork, so posix_spawn cannot report a missing program.
+    "AwsCredentialChain.AProcessGivesCredentialsAndItsOutputIsNeverShown",
     # These need direct I/O. The statx of qemu 7.2 reports no alignment for it, so Braid falls back to buffered I/O.
     "PosixFileSystem.SaysWhetherTheDiskGaveDirect", "RestartCost.ReadsFromAnEarlyCheckpointAndSkipsUnwrittenBlocks"}
 
