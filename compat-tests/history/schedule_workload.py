@@ -87,6 +87,7 @@ class ScheduleWorkload:
         self._scheduled: dict[str, Scheduled] = {}
         self._arrivals: list[Arrival] = []
         self._positions = [0] * PARTITIONS
+        self._consumer_error = "none"  # the latest
         self._numbers = itertools.count()
         self._stop_producing, self._stop_consuming = threading.Event(), threading.Event()
         self._session.create(TARGET, PARTITIONS, {"retention.ms": -1}, len(ports))
@@ -150,7 +151,9 @@ class ScheduleWorkload:
         with contextlib.closing(confluent_kafka.Consumer(config)) as consumer:
             consumer.assign([confluent_kafka.TopicPartition(TARGET, index, 0) for index in range(PARTITIONS)])
             while not self._stop_consuming.is_set():
-                if (message := consumer.poll(0.1)) is not None and not message.error():
+                if (message := consumer.poll(0.1)) is not None and message.error():
+                    self._consumer_error = f"{message.error()} in partition {message.partition()}"
+                elif message is not None:
                     self._arrivals.append(Arrival(message.partition(), message.offset(), message.key().decode(), message.value() and message.value().decode(),
                                                   int(dict(message.headers() or ()).get("deliver-at", -1)), message.timestamp()[1], now_ms()))
                     self._positions[message.partition()] = message.offset() + 1
@@ -187,7 +190,8 @@ class ScheduleWorkload:
         except AssertionError as failure:
             ends = [self._session.offset_at(TARGET, index) for index in range(PARTITIONS)]
             sent = [self._scheduled[name] for name in last]
-            raise AssertionError(f"{failure}: {sent}; the target ends at {ends}, and the consumer is at {self._positions}") from None
+            raise AssertionError(f"{failure}: {sent}; the target ends at {ends}, the consumer is at {self._positions}, "
+                                 f"and its last error is {self._consumer_error}") from None
         self._stop_consuming.set()
         self._tasks[2].result()
         violations = list(findings(self._scheduled, self._arrivals))
