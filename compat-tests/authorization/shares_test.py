@@ -55,22 +55,25 @@ class Shares(unittest.TestCase):
 
         self.assert_shared(opens)
 
-    def allow_ann_a_third_of(self, send_request):
-        """The quota's window is one second."""
-        before = self.broker.cpu_seconds()
-        send_request()
-        percentage = (self.broker.cpu_seconds() - before) * 100 / 3
+    def allow_ann_a_tenth_of(self, send_request):
+        """For each second. The request then exceeds the quota for nine seconds, of which a throttled connection waits one."""
+        def cpu_seconds():
+            before = self.broker.cpu_seconds()
+            send_request()
+            return self.broker.cpu_seconds() - before
+
+        percentage = min(cpu_seconds() for _ in range(3)) * 100 / 10  # the first request also pays for page faults
         require(self.admin, "alter_client_quotas", 1, entries=[quota({"user": "ann"}, request_percentage=percentage)])
 
     def test_decoding_telemetry_counts_as_request_time(self):
         bomb = gzip.compress(payload(*[gauge("g", 1)] * 50_000))
-        self.allow_ann_a_third_of(lambda: self.push("admin", bomb, compression_type=GZIP))
+        self.allow_ann_a_tenth_of(lambda: self.push("admin", bomb, compression_type=GZIP))
         self.assertGreater(self.push("ann", bomb, compression_type=GZIP)["throttle_time_ms"], 0)
         self.assertEqual(self.push("bob", payload(gauge("g", 1)))["throttle_time_ms"], 0)
 
     def test_checking_a_large_batch_counts_as_request_time(self):
         body = produce_body("t", record_batch(value=bytes(100_000_000), compressed=True))
-        self.allow_ann_a_third_of(lambda: self.admin.call("produce", 9, **body))
+        self.allow_ann_a_tenth_of(lambda: self.admin.call("produce", 9, **body))
         ann = self.connect("ann")
         ann.call("produce", 9, **body)
         self.assertGreater(require(ann, "list_groups", 4)["throttle_time_ms"], 0)
