@@ -15,6 +15,7 @@
 #include "broker/metadata/metadata_partition.h"
 #include "broker/metadata/state.h"
 #include "broker/runtime/published.h"
+#include "protocol/base/clock.h"
 
 namespace braid::broker {
 
@@ -46,6 +47,9 @@ class AppliedMetadata {
   /// False while the back end fails to read or append, so that the metadata may be outdated and a commit would wait.
   bool backend_available() const { return backend_available_; }
   void set_backend_available(bool available) { backend_available_ = available; }
+  /// Whether this broker's lease may have expired, so that others may lead its partitions without its knowing.
+  bool may_be_fenced(protocol::Instant now) const { return now >= lease_expiry_; }
+  void set_lease_expiry(protocol::Instant earliest) { lease_expiry_ = earliest; }
   LocalReplicas& replicas() { return *replicas_; }
   void listen(MetadataListener listener) { listeners_.push_back(std::move(listener)); }
 
@@ -85,6 +89,7 @@ class AppliedMetadata {
   LocalReplicas* replicas_ = nullptr;
   Published<Epochs> epochs_{std::make_shared<const Epochs>()};
   std::vector<MetadataListener> listeners_;
+  protocol::Instant lease_expiry_ = protocol::Instant::max();  // a single broker has no lease
   bool started_ = false;
   bool copying_ = false;
   bool backend_available_ = true;

@@ -19,6 +19,7 @@ from harness.wire import Client
 # No lease expires during a test, so whatever happens has another cause.
 LONG_LEASES = {"broker.session.timeout.ms": 600_000, "stop.drain.max.ms": 60_000}
 SHORT_LEASES = {"broker.session.timeout.ms": 2000}
+OFFSET_OUT_OF_RANGE, NOT_LEADER_OR_FOLLOWER = 1, 6
 
 
 class MembershipTest(unittest.TestCase):
@@ -75,6 +76,18 @@ class MembershipTest(unittest.TestCase):
             new.logged("the broker has registered again")  # its stream is replaced
             await_isr(new, "t", [1, 2])
             self.assertLess(append(cluster, "t"), 5)
+
+    def test_a_replaced_leader_does_not_reset_a_consumer_that_has_read_further(self):
+        with Cluster(2, SHORT_LEASES, partitionable=True) as cluster:
+            old, new = cluster.brokers.values()
+            self.assertEqual(create(old, "t", [old.id, new.id]), 0)
+            append(cluster, "t")
+            await_isr(new, "t", [1, 2])
+            cluster.isolate(old.id)
+            wait_until(lambda: Admin(new.port).produce("t"), "the failover")
+            end = Admin(new.port).fetch("t")["high_watermark"]
+            self.assertEqual([Admin(old.port).fetch("t", offset=offset)["error_code"] for offset in (0, end)], [0, NOT_LEADER_OR_FOLLOWER])
+            wait_until(lambda: Admin(new.port).fetch("t", offset=end + 100)["error_code"] == OFFSET_OUT_OF_RANGE, "the new leader to reset an offset")
 
     def test_a_lower_replication_factor_waits_for_a_remaining_replica_that_is_down(self):
         modes = ("sync", "async", "majority")

@@ -75,6 +75,6 @@ class Admin:
         topics = self.call("produce", 9, acks=-1, timeout_ms=TIMEOUT_MS, topic_data=data)["responses"]
         return {partition["index"] for topic in topics for partition in topic["partition_responses"] if partition["error_code"] == 0}
 
-    def fetch(self, name: str, index: int = 0) -> Fields:
-        topics = [{"topic": name, "partitions": [{"partition": index, "partition_max_bytes": 1 << 26}]}]
+    def fetch(self, name: str, index: int = 0, offset: int = 0) -> Fields:
+        topics = [{"topic": name, "partitions": [{"partition": index, "fetch_offset": offset, "partition_max_bytes": 1 << 26}]}]
         return dict(self.call("fetch", 10, replica_id=-1, topics=topics)["responses"][0]["partitions"][0])

@@ -20,6 +20,7 @@ PLAIN_PARTITIONS, PARTITIONS = 2, 3  # the last one has the transactions, which 
 DELAY_MS_MAX = 2000
 SETTLED_MS = 1000  # a record or tombstone that was acknowledged this long before a due time counts as waiting by then
 OUTSTANDING_MAX = 200
+OFFSET_RESET = -140  # librdkafka's error after which a partition is no longer fetched
 
 
 def now_ms() -> int:
@@ -153,6 +154,7 @@ class ScheduleWorkload:
             while not self._stop_consuming.is_set():
                 if (message := consumer.poll(0.1)) is not None and message.error():
                     self._consumer_error = f"{message.error()} in partition {message.partition()}"
+                    assert message.error().code() != OFFSET_RESET, f"the consumer lost its offset: {self._consumer_error}"
                 elif message is not None:
                     self._arrivals.append(Arrival(message.partition(), message.offset(), message.key().decode(), message.value() and message.value().decode(),
                                                   int(dict(message.headers() or ()).get("deliver-at", -1)), message.timestamp()[1], now_ms()))

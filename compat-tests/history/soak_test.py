@@ -156,11 +156,12 @@ class Soak(unittest.TestCase):
                 return False
         eventually(is_set, f"consumequeue.format={name}")
 
-    def run_rounds(self, workload, table, tiered, writers):
+    def run_rounds(self, workload, schedule, table, tiered, writers):
         end = time.monotonic() + SECONDS
         for number in itertools.count():
             commits = {each: each.commits for each in (table, tiered)}
             workload.await_commits("writer-1", "writer-2")
+            schedule.await_progress(everywhere=True)
             eventually(lambda before=commits: all(each.commits > count for each, count in before.items()) or any(each.done() for each in writers),
                        "commits to the table and the tiered topics")
             for writer in filter(concurrent.futures.Future.done, writers):
@@ -209,7 +210,7 @@ class Soak(unittest.TestCase):
                        pool.submit(keep_rebalancing, self.ports, EXPIRING, 3, self.writers_stopped), pool.submit(moves.run), pool.submit(tiered.run),
                        pool.submit(self.services.run), pool.submit(self.on_cluster.run, self.stopped), pool.submit(self.on_single.run, self.stopped)]
             try:
-                count = self.run_rounds(workload, table, tiered, writers)
+                count = self.run_rounds(workload, schedule, table, tiered, writers)
                 eventually(lambda: len(moves.completed) == len(LAYOUTS), "a completed move on every broker")
                 eventually(lambda: self.services.revocations, "a revoked token")
             finally:

@@ -11,8 +11,8 @@
 // - A client whose last record is not of our history is told where that parts from its own, and no error (KIP-595).
 // - One that knows an older leader epoch: FENCED_LEADER_EPOCH, from 16 on with the leader and its address (KIP-951).
 // - From 11 on an in-sync follower serves consumers, and the leader names one in the consumer's rack (KIP-392).
-// Whatever
-//   a follower cannot serve gets NOT_LEADER_OR_FOLLOWER, so only a leader makes a consumer reset its offset.
+//   Whatever a follower cannot serve gets NOT_LEADER_OR_FOLLOWER, so only a leader makes a consumer reset its offset.
+// - A leader whose lease may have expired gives that error too, for an offset beyond its high watermark.
 // - Sessions (KIP-227): (0, 0) asks for one and gets one if there is a place; (id, n) goes on with the n-th request and
 //   names only what changes, and the answer holds only partitions with records, an error, or other offsets than told
 //   before; (id, 0) begins anew; (id, -1) ends it. What was answered comes last next time, so that nobody starves.

@@ -9,6 +9,7 @@
 #include "broker/api/error_map.h"
 #include "broker/indexing/view_read.h"
 #include "broker/limits.h"
+#include "broker/metadata/applied_metadata.h"
 #include "broker/partition/limits.h"
 #include "broker/partition/partition_errc.h"
 #include "broker/partition/read/fetch_prefetch.h"
@@ -170,6 +171,9 @@ ErrorCode FetchRun::check(const FetchedPartition& of, Found& found) const {
   const Partition& partition = *of.partition();
   const std::int32_t known = std::max(of.position.leader_epoch, -1);  // any negative one is none, here alone
   if (const auto checked = partition.check_leader_epoch(known); checked.has_error()) return to_kafka(checked.error());
+  // The consumer may have read further from a new leader. OFFSET_OUT_OF_RANGE would make it reset its offset.
+  if (of.position.from > partition.high_watermark() && node_.metadata.applied().may_be_fenced(node_.clock.now()))
+    return ErrorCode::kNotLeaderOrFollower;
   const ErrorCode error = check_position(of, found);
   const bool is_readable = error == ErrorCode::kNone && found.diverging.epoch < 0;
   if (partition.is_leader()) {

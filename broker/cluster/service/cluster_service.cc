@@ -171,7 +171,7 @@ asio::awaitable<Result<void>> ClusterService::claim_lease() {
   Result<void> done = co_await metadata_.catch_up();  // never write to an etcd that has another history
   if (done.has_error() || left_) co_return done;
   done = co_await leases_.claim(own_.id, own_.store_id);
-  renewed_at_ = lane_.clock().now();
+  record_renewal(lane_.clock().now());
   report_to_lease_guard();
   holders_outdated_ = true;
   if (done.has_value() && registered_) {
@@ -210,11 +210,16 @@ asio::awaitable<void> ClusterService::send_heartbeats() {
     if (wants_lease()) {
       const protocol::Instant sent_at = lane_.clock().now();
       const auto renewed = co_await leases_.renew();
-      if (renewed.has_value()) renewed_at_ = sent_at;
+      if (renewed.has_value()) record_renewal(sent_at);
       if (renewed.has_error()) leases_changed();
     }
     report_to_lease_guard();
   }
+}
+
+void ClusterService::record_renewal(protocol::Instant at) {
+  renewed_at_ = at;
+  metadata_.applied().set_lease_expiry(at + settings_.session_timeout);
 }
 
 /// A broker that cannot apply metadata lets its lease expire, so that the others take over.

@@ -62,6 +62,7 @@ class ClusterService {
   boost::asio::awaitable<protocol::Result<void>> commit_feature_level();
   boost::asio::awaitable<void> send_heartbeats();
   boost::asio::awaitable<void> give_up_lease();
+  void record_renewal(protocol::Instant at);
   bool wants_lease() const;
   void report_to_lease_guard();
   bool is_announced() const;
