@@ -78,6 +78,10 @@ class MembershipTest(unittest.TestCase):
             self.assertLess(append(cluster, "t"), 5)
 
     def test_a_replaced_leader_does_not_reset_a_consumer_that_has_read_further(self):
+        def epoch_error(broker, epoch):
+            topics = [{"topic": "t", "partitions": [{"partition": 0, "current_leader_epoch": -1, "leader_epoch": epoch}]}]
+            return Admin(broker.port).call("offset_for_leader_epoch", 4, replica_id=-1, topics=topics)["topics"][0]["partitions"][0]["error_code"]
+
         with Cluster(2, SHORT_LEASES, partitionable=True) as cluster:
             old, new = cluster.brokers.values()
             self.assertEqual(create(old, "t", [old.id, new.id]), 0)
@@ -87,6 +91,9 @@ class MembershipTest(unittest.TestCase):
             wait_until(lambda: Admin(new.port).produce("t"), "the failover")
             end = Admin(new.port).fetch("t")["high_watermark"]
             self.assertEqual([Admin(old.port).fetch("t", offset=offset)["error_code"] for offset in (0, end)], [0, NOT_LEADER_OR_FOLLOWER])
+            epoch = first_partition(new, "t")["leader_epoch"]
+            self.assertEqual([epoch_error(old, each) for each in (0, epoch)], [0, NOT_LEADER_OR_FOLLOWER])
+            wait_until(lambda: epoch_error(new, epoch + 1) == 0, "the new leader to report an unknown epoch")
             wait_until(lambda: Admin(new.port).fetch("t", offset=end + 100)["error_code"] == OFFSET_OUT_OF_RANGE, "the new leader to reset an offset")
 
     def test_a_lower_replication_factor_waits_for_a_remaining_replica_that_is_down(self):

@@ -170,8 +170,9 @@ asio::awaitable<Result<ClusterStep>> ClusterService::step() {
 asio::awaitable<Result<void>> ClusterService::claim_lease() {
   Result<void> done = co_await metadata_.catch_up();  // never write to an etcd that has another history
   if (done.has_error() || left_) co_return done;
+  const protocol::Instant sent_at = lane_.clock().now();
   done = co_await leases_.claim(own_.id, own_.store_id);
-  record_renewal(lane_.clock().now());
+  if (done.has_value()) record_renewal(sent_at);
   report_to_lease_guard();
   holders_outdated_ = true;
   if (done.has_value() && registered_) {
