@@ -224,12 +224,17 @@ bool Execution::elect(Task& task, const PartitionState& partition, Step& step) {
   const Move& move = task.move;
   task.settling_since = task.settling_since.value_or(step.now);
   task.undone_since.reset();
-  if (partition.leader != move.to.front() && has(partition.isr, move.to.front()) && !task.cancelling) {
-    if (step.now - *task.settling_since < kSettleSecondsMax) {
+  const BrokerId preferred = move.to.front();
+  const bool has_time = step.now - *task.settling_since < kSettleSecondsMax;
+  // A new replica is in sync when its reassignment ends, but the ISR comes from a broker that may not know it yet.
+  const bool is_joining = !has(move.from, preferred) && !has(partition.isr, preferred);
+  if (is_joining && step.state.is_reachable(preferred) && has_time && !task.cancelling) return false;
+  if (partition.leader != preferred && has(partition.isr, preferred) && !task.cancelling) {
+    if (has_time) {
       step.actions.elections.push_back(move.partition);
       return false;
     }
-    record_failure(move.partition, fmt::format("broker {} was not elected as its leader", move.to.front()));
+    record_failure(move.partition, fmt::format("broker {} was not elected as its leader", preferred));
     return true;
   }
   ++progress_.done;

@@ -107,6 +107,19 @@ TEST(MoveExecution, SurvivesLostRequestsRestartsDeletionsAndKills) {
   }
 }
 
+TEST(MoveExecution, TheElectionWaitsForMetadataThatLagsBehindTheController) {
+  SimulatedCluster cluster;
+  cluster.add_brokers(2);
+  cluster.add_partition("a", {1}, kMebibyte);
+  Execution execution({{.partition = {"a", 0}, .from = {1}, .to = {2, 1}}}, kThreeAtOnce, cluster.state);
+  PartitionState& partition = cluster.at({"a", 0});
+  partition.replicas = {2, 1};  // the reassignment has ended, and the ISR is still the old one
+  EXPECT_FALSE(cluster.drive(execution, 3));
+  partition.isr = {1, 2};
+  ASSERT_TRUE(cluster.drive(execution));
+  EXPECT_EQ(partition.leader, 2);
+}
+
 TEST(MoveExecution, MovesToADeadBrokerAreNamedAndThenCancelled) {
   SimulatedCluster cluster = grown_cluster();
   Execution execution = balancing(cluster, {.moves_max = 2, .stall_seconds_max = 100});
