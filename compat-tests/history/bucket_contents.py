@@ -1,5 +1,6 @@
 """What a site has in its bucket, and damage to it."""
 
+import collections
 import pathlib
 import random
 from typing import NamedTuple
@@ -17,8 +18,10 @@ class Uploaded(NamedTuple):
     topic_folder: pathlib.Path
 
     def objects(self) -> list[pathlib.Path]:
-        found = self.topic_folder.glob(f"*/{self.partition}/*.records")
-        return sorted(path for path in found if offsets_of(path)[-1] in self.offsets)
+        """Without those that overlap another one, because a crash may have left either of them uncommitted."""
+        found = {path: offsets_of(path) for path in self.topic_folder.glob(f"*/{self.partition}/*.records")}
+        copies = collections.Counter(offset for offsets in found.values() for offset in offsets)
+        return sorted(path for path, offsets in found.items() if offsets[-1] in self.offsets and all(copies[offset] == 1 for offset in offsets))
 
     def manifests(self) -> list[pathlib.Path]:
         """Oldest first."""

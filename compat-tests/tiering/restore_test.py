@@ -181,6 +181,32 @@ class Restore(unittest.TestCase):
                 self.expect_restore(broker.port)
                 self.expect_clients_to_continue(broker.port)
 
+    def test_uploads_that_are_newer_than_the_catalog_are_restored(self):
+        def saved_ends(port):
+            return [each["end_offset"] for each in remote(port, "list", "--from", SOURCE)[1].get("partitions", ())]
+
+        catalog, earlier = self.bucket / SOURCE / ("A" * 22), self.bucket.with_name("earlier")
+        with Broker(self.settings | {"cluster.id": SOURCE}) as source:
+            admin = Admin(source.port)
+            self.assertEqual(admin.create("payments", 1, configs=TIERED), 0)
+            eventually(lambda: saved_ends(source.port) == [0], "the topic in the catalog")
+            source.process.send_signal(signal.SIGSTOP)
+            os.waitpid(source.process.pid, os.WUNTRACED)
+            shutil.copytree(catalog, earlier)
+            source.process.send_signal(signal.SIGCONT)
+            self.assertEqual(admin.grow("payments", 3), 0)
+            self.assertEqual(admin.produce("payments", (0, 2)), {0, 2})
+            eventually(lambda: saved_ends(source.port) == [1, 0, 1], "the uploads")
+        shutil.rmtree(catalog)
+        earlier.rename(catalog)
+        with Broker(self.settings) as target:
+            eventually(lambda: "the access test of the object store has passed" in target.log(), "the probe")
+            self.assertEqual(saved_ends(target.port), [1, 0, 1])
+            self.assertEqual(remote(target.port, "verify", "--from", SOURCE)[1]["topics"][0]["objects"], 2)
+            code, report = remote(target.port, "restore", "--from", SOURCE, "--all")
+            self.assertEqual((code, [each["end_offset"] for each in report["partitions"]]), (0, [1, 0, 1]))
+            self.assertIn("newer than its saved description", " ".join(report["warnings"]))
+
     @unittest.skipUnless(FULL, "it waits for the first line of progress")
     def test_an_interrupted_restore_shows_progress_and_continues(self):
         self.extract()

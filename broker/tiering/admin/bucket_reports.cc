@@ -9,6 +9,7 @@
 #include "broker/metadata/tiering_records.h"
 #include "broker/tiering/admin/limits.h"
 #include "broker/tiering/admin/restore_journal.h"
+#include "broker/tiering/admin/unsaved_uploads.h"
 #include "broker/tiering/manifest/stored_partition.h"
 
 namespace braid::broker {
@@ -145,7 +146,8 @@ Outcome<RemoteReport> list_bucket(const RemoteJob& job) {
   RemoteReport report;
   for (const char* const name : {"clusters", "topics", "unfinished_restores", "uncovered_topics"}) report.table(name);
   if (!job.request.source.empty()) {
-    TRY(const std::vector<Catalog> catalogs, load_source_catalogs(job, job.request.source, CatalogParts::kTopics));
+    TRY(std::vector<Catalog> catalogs, load_source_catalogs(job, job.request.source, CatalogParts::kTopics));
+    TRY_DO(add_unsaved_uploads(job, catalogs, report));
     TRY_DO(add_listed_cluster(job, catalogs, report));
   } else {
     for (ObjectStore* const store : {job.restore_store, &job.store})

@@ -9,6 +9,7 @@
 #include "broker/metadata/tiering_records.h"
 #include "broker/tiering/admin/bucket_reports.h"
 #include "broker/tiering/admin/restore_readiness.h"
+#include "broker/tiering/admin/unsaved_uploads.h"
 #include "broker/tiering/format/object_reader.h"
 #include "broker/tiering/manifest/recovery.h"
 #include "broker/tiering/manifest/stored_partition.h"
@@ -67,7 +68,8 @@ Outcome<VerificationPlan> plan_own_verification(const RemoteJob& job) {
 }  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the std::function frees its target
 
 Outcome<VerificationPlan> plan_source_verification(const RemoteJob& job, RemoteReport& report) {
-  TRY(const auto catalogs, load_source_catalogs(job, job.request.source, CatalogParts::kTopicsAndOffsets));
+  TRY(auto catalogs, load_source_catalogs(job, job.request.source, CatalogParts::kTopicsAndOffsets));
+  TRY_DO(add_unsaved_uploads(job, catalogs, report));
   add_uncovered_topics(catalogs.front(), report);
   for (const Catalog& catalog : catalogs) {
     if (!catalog.unreadable_topics.empty()) report.problems.push_back(catalog.unreadable_topics);
