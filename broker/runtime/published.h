@@ -1,7 +1,7 @@
 #pragma once
 
-#include <atomic>
 #include <memory>
+#include <mutex>
 #include <utility>
 
 namespace braid::broker {
@@ -14,12 +14,20 @@ class Published {
   explicit Published(std::shared_ptr<const T> first) : current_(std::move(first)) {}
 
   /// Any thread; never null.
-  std::shared_ptr<const T> load() const { return current_.load(); }
-  /// The owner.
-  void publish(std::shared_ptr<const T> next) { current_.store(std::move(next)); }
+  std::shared_ptr<const T> load() const {
+    const std::lock_guard lock(mutex_);
+    return current_;
+  }
+  /// The owner. The old value is released outside the lock.
+  void publish(std::shared_ptr<const T> next) {
+    const std::lock_guard lock(mutex_);
+    current_.swap(next);
+  }
 
  private:
-  std::atomic<std::shared_ptr<const T>> current_;
+  // In libstdc++ 12, an atomic shared_ptr ends a load with a relaxed unlock, so the load races with the next store.
+  mutable std::mutex mutex_;
+  std::shared_ptr<const T> current_;
 };
 
 }  // namespace braid::broker
