@@ -10,6 +10,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import struct
@@ -201,6 +202,13 @@ class Restore(unittest.TestCase):
         earlier.rename(catalog)
         with Broker(self.settings) as target:
             eventually(lambda: "the access test of the object store has passed" in target.log(), "the probe")
+            uploads = {path: path.with_name(re.sub(r"-\d{13}-", "-1000000000000-", path.name))
+                       for path in bucket_files(self.bucket / SOURCE) if path.suffix in (".records", ".manifest")}
+            for path, long_ago in uploads.items():  # as if they were left from an ended generation
+                path.rename(long_ago)
+            self.assertEqual(saved_ends(target.port), [0])
+            for path, long_ago in uploads.items():
+                long_ago.rename(path)
             self.assertEqual(saved_ends(target.port), [1, 0, 1])
             self.assertEqual(remote(target.port, "verify", "--from", SOURCE)[1]["topics"][0]["objects"], 2)
             code, report = remote(target.port, "restore", "--from", SOURCE, "--all")

@@ -147,7 +147,7 @@ Outcome<RemoteReport> list_bucket(const RemoteJob& job) {
   for (const char* const name : {"clusters", "topics", "unfinished_restores", "uncovered_topics"}) report.table(name);
   if (!job.request.source.empty()) {
     TRY(std::vector<Catalog> catalogs, load_source_catalogs(job, job.request.source, CatalogParts::kTopics));
-    TRY_DO(add_unsaved_uploads(job, catalogs, report));
+    add_unsaved_uploads(job, catalogs, report);
     TRY_DO(add_listed_cluster(job, catalogs, report));
   } else {
     for (ObjectStore* const store : {job.restore_store, &job.store})

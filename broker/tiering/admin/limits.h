@@ -28,6 +28,8 @@ inline constexpr std::size_t kRemoteReportLinesMax = 1000;
 /// A verification waits this often, and this long, for the brokers to save a topic in the catalog.
 inline constexpr int kCatalogPollsMax = 50;
 inline constexpr std::int64_t kCatalogPollMs = 100;
+/// An upload that followed the saving of a catalog can seem this much older, by another broker's clock.
+inline constexpr std::int64_t kUnsavedUploadClockSkewMs = 60'000;
 /// An adoption looks for the last record of a log below this many transaction markers.
 inline constexpr std::int64_t kTrailingMarkersMax = 4096;
 /// It reads that record up to this many times, since relocation or retention can move or delete it during a read.

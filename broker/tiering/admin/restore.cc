@@ -93,7 +93,7 @@ class Restore {
       return Failure{"a restored topic is always tiered, so remote.storage.enable cannot be set"};
     TRY(catalogs_, load_source_catalogs(job_, job_.request.source, CatalogParts::kTopicsAndOffsets));
     TRY_DO(leave_out_own_topics());
-    TRY_DO(add_unsaved_uploads(job_, catalogs_, report_));
+    add_unsaved_uploads(job_, catalogs_, report_);
     TRY(const std::vector<SourceTopic> selected, select_source_topics(catalogs_, job_.request.topics));
     if (selected.empty()) return Failure{"that cluster has no tiered topics"};
     for (const SourceTopic& source : selected) {

@@ -38,11 +38,12 @@ std::optional<protocol::Uuid> parse_generation(std::string_view name) {
   return id;
 }
 
-/// Unset if there are no uploads. An ended generation stays until it is purged, so the latest upload decides.
-ObjectResult<protocol::Uuid> find_latest_generation(ObjectStore& store, const std::string& topic_folder) {
+/// Unset if there are no uploads after the catalog. Earlier ones belong to an ended generation that is not purged yet.
+ObjectResult<protocol::Uuid> find_latest_generation(const Catalog& catalog, const std::string& topic_folder) {
+  ObjectStore& store = *catalog.store;
   TRY(const std::vector<std::string> names, list_subfolder_names(store, topic_folder));
   protocol::Uuid latest;
-  std::int64_t latest_ms = INT64_MIN;
+  std::int64_t latest_ms = catalog.saved_ms - kUnsavedUploadClockSkewMs;
   for (const std::string& name : names) {
     const std::optional<protocol::Uuid> generation = parse_generation(name);
     if (!generation) continue;
@@ -61,7 +62,7 @@ ObjectResult<bool> complete_saved_topic(const Catalog& catalog, SavedTopic& topi
   const SavedTopic before = topic;
   const std::string folder = catalog.cluster_folder + protocol::to_text(topic.id) + '/';
   if (topic.generation.unset()) {
-    TRY(topic.generation, find_latest_generation(*catalog.store, folder));
+    TRY(topic.generation, find_latest_generation(catalog, folder));
   }
   if (topic.generation.unset()) return false;
   TRY(const std::vector<std::string> names,
@@ -76,7 +77,7 @@ ObjectResult<bool> complete_saved_topic(const Catalog& catalog, SavedTopic& topi
 
 }  // namespace
 
-Outcome<> add_unsaved_uploads(const RemoteJob& job, std::vector<Catalog>& catalogs, RemoteReport& report) {
+void add_unsaved_uploads(const RemoteJob& job, std::vector<Catalog>& catalogs, RemoteReport& report) {
   const std::set<std::string> wanted(job.request.topics.begin(), job.request.topics.end());
   std::vector<TopicCompletion> topics;
   for (Catalog& catalog : catalogs) {
@@ -90,14 +91,17 @@ Outcome<> add_unsaved_uploads(const RemoteJob& job, std::vector<Catalog>& catalo
     topics[number].has_changed = complete_saved_topic(*topics[number].catalog, *topics[number].topic);
   });
   for (const TopicCompletion& each : topics) {
-    if (each.has_changed.has_error()) return each.has_changed.error().failure();
-    if (!*each.has_changed) continue;
-    report.warnings.push_back(
-        fmt::format("topic '{}' has uploads that are newer than its saved description. They are included, but its "
-                    "configuration and number of partitions may be outdated",
-                    excerpt(each.topic->name)));
+    const std::string name = excerpt(each.topic->name);
+    if (each.has_changed.has_error()) {
+      report.problems.push_back(
+          fmt::format("topic '{}': its latest uploads may be left out: {}", name, each.has_changed.error().message));
+    } else if (*each.has_changed) {
+      report.warnings.push_back(
+          fmt::format("topic '{}' has uploads that are newer than its saved description, so its configuration and "
+                      "number of partitions may be outdated",
+                      name));
+    }
   }
-  return {};
 }
 
 }  // namespace braid::broker

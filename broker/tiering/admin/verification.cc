@@ -69,7 +69,7 @@ Outcome<VerificationPlan> plan_own_verification(const RemoteJob& job) {
 
 Outcome<VerificationPlan> plan_source_verification(const RemoteJob& job, RemoteReport& report) {
   TRY(auto catalogs, load_source_catalogs(job, job.request.source, CatalogParts::kTopicsAndOffsets));
-  TRY_DO(add_unsaved_uploads(job, catalogs, report));
+  add_unsaved_uploads(job, catalogs, report);
   add_uncovered_topics(catalogs.front(), report);
   for (const Catalog& catalog : catalogs) {
     if (!catalog.unreadable_topics.empty()) report.problems.push_back(catalog.unreadable_topics);
