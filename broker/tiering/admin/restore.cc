@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "broker/config/excerpt.h"
@@ -93,7 +94,7 @@ class Restore {
       return Failure{"a restored topic is always tiered, so remote.storage.enable cannot be set"};
     TRY(catalogs_, load_source_catalogs(job_, job_.request.source, CatalogParts::kTopicsAndOffsets));
     TRY_DO(leave_out_own_topics());
-    add_unsaved_uploads(job_, catalogs_, report_);
+    unlisted_ = add_unsaved_uploads(job_, catalogs_, report_);
     TRY(const std::vector<SourceTopic> selected, select_source_topics(catalogs_, job_.request.topics));
     if (selected.empty()) return Failure{"that cluster has no tiered topics"};
     for (const SourceTopic& source : selected) {
@@ -164,6 +165,8 @@ class Restore {
             topic.record.name, *option));
       return {};
     }
+    if (unlisted_.contains(topic.source.topic))
+      return Failure{"it is not restored, because records could be missing. Repeat the command"};
     topic.wanted = plan_restored_topic(topic.source, job_.request, *image_, report_.warnings);
     TRY_DO(job_.cluster.check_topic(topic.wanted));
     topic.states.resize(static_cast<std::size_t>(topic.wanted.partition_count));
@@ -349,6 +352,7 @@ class Restore {
   const RestoreJournal journal_;
   std::shared_ptr<const MetadataImage> image_;
   std::vector<Catalog> catalogs_;
+  std::set<const SavedTopic*> unlisted_;  // their folders could not be listed
   std::vector<TopicRestore> topics_;
   std::map<protocol::Uuid, OffsetTarget> targets_;
   std::atomic<std::size_t> partitions_with_objects_{0};

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <optional>
 #include <random>
 #include <set>
 #include <string>
@@ -67,6 +68,15 @@ class World final : public ObjectStore, public JobCluster {
     check_topic_is_whole();
   }
 
+  void attempt_without_partition_listing() {
+    unlistable_prefix_ = source_.folder;
+    const Outcome<RemoteReport> report = run(restore_topics);
+    unlistable_prefix_.reset();
+    ASSERT_TRUE(report.has_value()) << report.error().message;
+    EXPECT_FALSE(report->problems.empty());
+    EXPECT_EQ(state_.image()->find("t"), nullptr);
+  }
+
   void finish() {
     const Outcome<RemoteReport> report = run(restore_topics);
     ASSERT_TRUE(report.has_value()) << report.error().message;
@@ -93,6 +103,7 @@ class World final : public ObjectStore, public JobCluster {
     return request([&] { return store_.remove(keys); });
   }
   ObjectResult<ObjectPage> list(const ObjectQuery& query) override {
+    if (query.prefix == unlistable_prefix_) return ObjectError{ObjectErrorCause::kUnavailable, {}, "a timeout"};
     return request([&] { return store_.list(query); });
   }
   void cancel() override {}
@@ -207,6 +218,7 @@ class World final : public ObjectStore, public JobCluster {
   std::set<protocol::Uuid> used_ids_;
   std::int64_t counter_ = 0;
   std::int64_t source_start_ = 0;
+  std::optional<std::string> unlistable_prefix_;
   int requests_left_ = 0;
   bool is_disturbed_ = false;
   bool has_late_calls_ = false;
@@ -221,6 +233,13 @@ TEST(RestoreSimulation, ATopicIsAbsentOrWholeAndOneUndisturbedAttemptCompletesIt
     world.finish();
     ASSERT_FALSE(HasFailure());
   }
+}
+
+TEST(RestoreSimulation, ATopicWhosePartitionsCannotBeListedIsNotCreated) {
+  const Source source = uploaded_source();
+  World world(source, 1);
+  world.attempt_without_partition_listing();
+  world.finish();
 }
 
 }  // namespace

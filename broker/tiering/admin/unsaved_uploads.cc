@@ -77,7 +77,8 @@ ObjectResult<bool> complete_saved_topic(const Catalog& catalog, SavedTopic& topi
 
 }  // namespace
 
-void add_unsaved_uploads(const RemoteJob& job, std::vector<Catalog>& catalogs, RemoteReport& report) {
+std::set<const SavedTopic*> add_unsaved_uploads(const RemoteJob& job, std::vector<Catalog>& catalogs,
+                                                RemoteReport& report) {
   const std::set<std::string> wanted(job.request.topics.begin(), job.request.topics.end());
   std::vector<TopicCompletion> topics;
   for (Catalog& catalog : catalogs) {
@@ -87,14 +88,22 @@ void add_unsaved_uploads(const RemoteJob& job, std::vector<Catalog>& catalogs, R
       if (is_wanted && topic.view_source().empty()) topics.push_back({&catalog, &topic});
     }
   }
+  job.progress.begin_stage("listing", 0);
+  for (const TopicCompletion& each : topics) job.progress.partitions += each.topic->partition_count;
   for_each_on_threads(topics.size(), job.threads, [&](std::size_t number) {
-    topics[number].has_changed = complete_saved_topic(*topics[number].catalog, *topics[number].topic);
+    TopicCompletion& each = topics[number];
+    const std::int32_t saved_partition_count = each.topic->partition_count;
+    each.has_changed = complete_saved_topic(*each.catalog, *each.topic);
+    job.progress.partitions_done += saved_partition_count;
   });
+  job.progress.begin_stage("checking", 0);
+  std::set<const SavedTopic*> unlisted;
   for (const TopicCompletion& each : topics) {
     const std::string name = excerpt(each.topic->name);
     if (each.has_changed.has_error()) {
+      unlisted.insert(each.topic);
       report.problems.push_back(
-          fmt::format("topic '{}': its latest uploads may be left out: {}", name, each.has_changed.error().message));
+          fmt::format("topic '{}': its latest uploads are unknown: {}", name, each.has_changed.error().message));
     } else if (*each.has_changed) {
       report.warnings.push_back(
           fmt::format("topic '{}' has uploads that are newer than its saved description, so its configuration and "
@@ -102,6 +111,7 @@ void add_unsaved_uploads(const RemoteJob& job, std::vector<Catalog>& catalogs, R
                       name));
     }
   }
+  return unlisted;
 }
 
 }  // namespace braid::broker
