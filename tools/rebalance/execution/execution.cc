@@ -222,20 +222,25 @@ void Execution::watch_progress(Task& task, const PartitionState& partition, cons
 
 bool Execution::elect(Task& task, const PartitionState& partition, Step& step) {
   const Move& move = task.move;
-  task.settling_since = task.settling_since.value_or(step.now);
+  task.placed_at = task.placed_at.value_or(step.now);
   task.undone_since.reset();
   const BrokerId preferred = move.to.front();
-  const bool has_time = step.now - *task.settling_since < kSettleSecondsMax;
-  // A new replica is in sync when its reassignment ends, but the ISR comes from a broker that may not know it yet.
-  const bool is_joining = !has(move.from, preferred) && !has(partition.isr, preferred);
-  if (is_joining && step.state.is_reachable(preferred) && has_time && !task.cancelling) return false;
-  if (partition.leader != preferred && has(partition.isr, preferred) && !task.cancelling) {
-    if (has_time) {
+  const bool needs_election = partition.leader != preferred && !task.cancelling;
+  if (needs_election && has(partition.isr, preferred)) {
+    task.settling_since = task.settling_since.value_or(step.now);
+    if (step.now - *task.settling_since < kSettleSecondsMax) {
       step.actions.elections.push_back(move.partition);
       return false;
     }
     record_failure(move.partition, fmt::format("broker {} was not elected as its leader", preferred));
     return true;
+  }
+  if (needs_election) {
+    // A new replica is in sync when its reassignment ends, but the ISR comes from a broker that may not know it yet.
+    const bool is_joining = !has(move.from, preferred) && step.state.is_reachable(preferred);
+    if (is_joining && step.now - *task.placed_at < kSettleSecondsMax) return false;
+    notices_.push_back(fmt::format("{} has moved, but its preferred leader {} is not in sync and was not elected",
+                                   move.partition.text(), preferred));
   }
   ++progress_.done;
   progress_.copied_bytes += move.copied_bytes();

@@ -91,6 +91,7 @@ class Execution {
     BrokerIds seen_futures = {};           // the brokers on which its directory move was seen running
     std::optional<double> undone_since = {};
     std::optional<double> refused_since = {};
+    std::optional<double> placed_at = {};       // when its replicas were first seen in their places
     std::optional<double> settling_since = {};  // the election or the cancellation
     bool cancelling = false;
     bool cancel_is_sent = false;

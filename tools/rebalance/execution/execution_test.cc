@@ -120,6 +120,21 @@ TEST(MoveExecution, TheElectionWaitsForMetadataThatLagsBehindTheController) {
   EXPECT_EQ(partition.leader, 2);
 }
 
+TEST(MoveExecution, ALateNewLeaderGetsTheWholeTimeForItsElectionOrIsReported) {
+  for (const bool joins : {true, false}) {
+    SimulatedCluster cluster;
+    cluster.add_brokers(2);
+    cluster.add_partition("a", {1}, kMebibyte);
+    Execution execution({{.partition = {"a", 0}, .from = {1}, .to = {2, 1}}}, kThreeAtOnce, cluster.state);
+    cluster.at({"a", 0}).replicas = {2, 1};
+    for (const double now : {0.0, 1.0}) execution.step(cluster.state, now);
+    if (joins) cluster.at({"a", 0}).isr = {1, 2};
+    EXPECT_EQ(execution.step(cluster.state, kSettleSecondsMax + 2).elections.size(), joins ? 1 : 0);
+    EXPECT_EQ(execution.take_notices().size(), joins ? 0 : 1);
+    EXPECT_TRUE(execution.progress().failed.empty());
+  }
+}
+
 TEST(MoveExecution, MovesToADeadBrokerAreNamedAndThenCancelled) {
   SimulatedCluster cluster = grown_cluster();
   Execution execution = balancing(cluster, {.moves_max = 2, .stall_seconds_max = 100});
