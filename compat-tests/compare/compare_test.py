@@ -11,7 +11,6 @@ import subprocess
 import sys
 import tempfile
 import unittest
-from xml.etree import ElementTree
 
 from harness.broker import PATIENCE_SECONDS, PROGRAM, Broker, eventually, run
 from publish import BEGIN, CHART, COSTS, END, PAGE, ROOT, SITE_MARKERS, SUMMARY, speedup_text, summary_table
@@ -148,7 +147,8 @@ class Runs(CompareTest):
         self.assertIn(summary_table(results), readme.read_text())
         self.assertEqual(readme.read_text().count("| bulk writes |"), 1)
         self.assertNotIn("outdated", page.read_text())
-        self.assertIn("Write latency over time: p99 in ms", ElementTree.parse(self.directory / CHART).getroot().itertext())
+        self.assertIn("".join(SITE_MARKERS), page.read_text(), "a site on the local disk is not published")
+        self.assertFalse((self.directory / CHART).exists())
 
     def test_workload_options_replace_the_standard_cases(self):
         data = self.directory / "data"

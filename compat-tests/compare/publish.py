@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Rewrites the generated parts of docs/operations/performance.md and the README from the results of `braid compare`.
-The site and the other cases have separate tables, and a run replaces only those that it measured.
+The site's tables come from a run on a modelled disk, and those of the other cases from a run on the local disk, as the text around them says.
 
 usage: publish.py RESULTS_JSON
 """
@@ -139,22 +139,25 @@ def publish(results_path: pathlib.Path, root: pathlib.Path) -> None:
         sys.exit(f"compare: {results_path} is from an older Braid and has no recommendation; run the comparison again")
     if results["simulated_disk"] or results["traffic"]:
         sys.exit("compare: results of --simulate-disk and --like are not published")
-    has_others = {"durable", "cold-one"} <= {metric["case"] for metric in results["metrics"]}
-    if site_metrics(results):
+    is_modelled = bool(results.get("disk_model"))
+    if is_modelled and site_metrics(results):
         if problems := site_problems(results):
             sys.exit(f"compare: nothing was published, because the site's tables would be incomplete: {'; '.join(problems)}")
         (root / CHART).write_text(chart_svg(results), encoding="utf-8")
         replace_generated(root / PAGE, with_conditions(results, site_details(results), site=True), SITE_MARKERS)
         replace_generated(root / "README.md", site_summary(results), SITE_MARKERS)
-    elif not has_others:
-        print("compare: docs/ is unchanged, because publishing needs the case site, or both durable and cold-one", file=sys.stderr)
-        return
-    if has_others:
+        published = "the site"
+    elif not is_modelled and {"durable", "cold-one"} <= {metric["case"] for metric in results["metrics"]}:
         replace_generated(root / PAGE, section(results))
         replace_generated(root / "README.md", summary_table(results), SUMMARY_MARKERS)
+        published = "the layout comparison"
+    else:
+        print("compare: docs/ is unchanged, because publishing needs the case site on a modelled disk (--volume), or both durable and cold-one on the "
+              "local disk", file=sys.stderr)
+        return
     if results["recommendation"].get("busy"):
         print("compare: warning: the machine was busy, so these figures should not be committed", file=sys.stderr)
-    print(f"compare: updated {PAGE} and README.md", file=sys.stderr)
+    print(f"compare: updated {published} in {PAGE} and README.md", file=sys.stderr)
 
 
 if __name__ == "__main__":

@@ -96,7 +96,9 @@ class Compare(CompareTest):
             self.assertIn("a modelled disk (9 IOPS)", table)
             self.assertRegex(table, r"\| 8 \| .*all topics from disk.* \| \d[^|]+ \| \d[^|]+ \|\n")
             self.assertNotRegex(table, r"\| +\|")
-        self.assertIn("a modelled disk (9 IOPS)", "".join(ElementTree.parse(self.directory / CHART).getroot().itertext()))
+        chart = "".join(ElementTree.parse(self.directory / CHART).getroot().itertext())
+        self.assertIn("a modelled disk (9 IOPS)", chart)
+        self.assertIn("Write latency over time: p99 in ms", chart)
 
         (self.out / "results.json").write_text(json.dumps(results | {"failures": ["kafka, 8 partitions, site: it crashed"]}))
         with self.assertRaisesRegex(SystemExit, "nothing was published.*it crashed"):

@@ -153,6 +153,21 @@ Outcome<> LocalBroker::wait_until_unmapped(const Deadline& deadline) const {
   return {};
 }
 
+Outcome<> LocalBroker::wait_until_unpaced(const Deadline& deadline) const {
+  constexpr double kPacingSeconds = 2.1;  // a little more than kPacingAfterWrite of the IoScheduler
+  constexpr double kWaitSecondsMax = 6;
+  constexpr double kPollSeconds = 0.1;
+  TRY(std::optional<std::uint64_t> fsyncs, fsync_count(deadline));
+  const double end = seconds_now() + kWaitSecondsMax;
+  for (double quiet_since = seconds_now(); fsyncs && seconds_now() < std::min(quiet_since + kPacingSeconds, end);) {
+    TRY_DO(deadline.check("the broker to stop pacing its reads"));
+    wait_for_events(-1, 0, kPollSeconds);
+    TRY(const std::optional<std::uint64_t> latest, fsync_count(deadline));
+    if (std::exchange(fsyncs, latest) != latest) quiet_since = seconds_now();
+  }
+  return {};
+}
+
 Outcome<std::optional<std::uint64_t>> LocalBroker::fsync_count(const Deadline& deadline) const {
   if (column() == kKafkaColumn) return std::optional<std::uint64_t>();
   TRY(const std::uint64_t count, metric("kafka_log_logflushstats_logflushrateandtimems_count", deadline));

@@ -45,6 +45,9 @@ class LocalBroker {
   Outcome<> settle(const Deadline& deadline);
   /// Waits until Braid has unmapped the pages that it last read, so that they can be evicted from the page cache.
   Outcome<> wait_until_unmapped(const Deadline& deadline) const;
+  /// Braid paces its disk reads for a while after each durable write, including that of settle(). This waits until it
+  /// has stopped, but gives up on a broker that keeps writing.
+  Outcome<> wait_until_unpaced(const Deadline& deadline) const;
   /// Reads one series, given with its labels, from Braid's metrics page.
   Outcome<std::uint64_t> metric(std::string_view series, const Deadline& deadline) const;
   /// The number of log fsyncs so far. None for Kafka, which publishes it only through JMX.

@@ -90,6 +90,9 @@ Outcome<> Trial::complete_data_set(std::uint64_t bytes) {
 
 Outcome<ColdRead> Trial::read_cold(std::uint64_t log_bytes, const std::function<Outcome<Transfer>()>& read) {
   const std::string directory = broker.data_directory();
+  if (shortfall.empty()) {  // otherwise the result has no verdict anyway
+    TRY_DO(broker.wait_until_unpaced(deadline));
+  }
   TRY_DO(broker.wait_until_unmapped(deadline));
   TRY_DO(evict_from_page_cache(directory));
   PageCacheLimit limit(broker.process().id(), directory, log_bytes / 2);
