@@ -68,13 +68,11 @@ class World final : public ObjectStore, public JobCluster {
     check_topic_is_whole();
   }
 
-  void attempt_without_partition_listing() {
+  Outcome<RemoteReport> attempt_without_partition_listing() {
     unlistable_prefix_ = source_.folder;
-    const Outcome<RemoteReport> report = run(restore_topics);
+    Outcome<RemoteReport> report = run(restore_topics);
     unlistable_prefix_.reset();
-    ASSERT_TRUE(report.has_value()) << report.error().message;
-    EXPECT_FALSE(report->problems.empty());
-    EXPECT_EQ(state_.image()->find("t"), nullptr);
+    return report;
   }
 
   void finish() {
@@ -238,7 +236,10 @@ TEST(RestoreSimulation, ATopicIsAbsentOrWholeAndOneUndisturbedAttemptCompletesIt
 TEST(RestoreSimulation, ATopicWhosePartitionsCannotBeListedIsNotCreated) {
   const Source source = uploaded_source();
   World world(source, 1);
-  world.attempt_without_partition_listing();
+  const Outcome<RemoteReport> report = world.attempt_without_partition_listing();
+  ASSERT_TRUE(report.has_value()) << report.error().message;
+  EXPECT_FALSE(report->problems.empty());
+  EXPECT_EQ((*world.image())->find("t"), nullptr);
   world.finish();
 }
 
