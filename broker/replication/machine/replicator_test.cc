@@ -295,6 +295,28 @@ TEST(Replicator, AFollowerThatCannotTruncateADamagedLogAsksToCopyAllOfIt) {
   EXPECT_EQ(broker.changes, 0);
 }
 
+TEST(Replicator, AFollowerCopiesAllOfItsLogIfTheLeaderHasCompactedTheDamagedBatchAway) {
+  const std::vector<std::pair<StreamMessage, Offset>> cases{
+      {StreamAppend{kSession, {Offset{4}, Offset{6}, kEpoch}}, Offset{6}},
+      {StreamAppend{kSession, {Offset{5}, Offset{6}, kEpoch}}, kNoReplicaOffset},
+      {StreamAdvance{kSession, {kEpoch, Offset{10}}}, kNoReplicaOffset}};
+  for (const auto& [first, reopened_end] : cases) {
+    Fixture broker;
+    PartitionState state = recovering_with({kPeer});
+    state.purge_end = 0;
+    broker.replicator.connected(kPeer, 1);
+    broker.replicator.update({}, state);
+    broker.replicator.damaged({}, Offset{4});
+    const StreamOpen open{kSession, Offset{0}, broker.end, broker.epochs};
+    broker.deliver(open);
+    ASSERT_EQ(broker.copies, 1);
+    broker.deliver(first);
+    broker.deliver(open);
+    EXPECT_EQ(std::get<StreamOpened>(broker.sent.back()).end, reopened_end);
+    EXPECT_EQ(broker.changes, 0);
+  }
+}
+
 TEST(Replicator, ASlowPeerIsServedFromTheLogAndThenLiveAgain) {
   Fixture broker;
   broker.start(kSelf);
