@@ -44,7 +44,7 @@ def main() -> int:
     parser.add_argument("--kafka-home", help="use this installation instead of the jars from Maven")
     parser.add_argument("--no-kafka", action="store_true", help="compare only the two layouts")
     parser.add_argument("--publish", action=argparse.BooleanOptionalAction, default=False,
-                        help="rewrite the tables in docs/operations/performance.md and the README's chart and table")
+                        help="rewrite docs/operations/performance.md and the README: with --volume the site and its chart, otherwise the other cases")
     parser.add_argument("--results", type=pathlib.Path, metavar="FILE", help="with --publish: measure nothing, and publish this results.json")
     add_volume_options(parser, "keep the brokers' data on a volume")
     options, arguments = parser.parse_known_args()
