@@ -43,6 +43,9 @@ def mounted(image, place, options="loop"):
 def cut_once(folder, chance, mode, journal, seconds_max=SECONDS_MAX):
     """Loads a store on a new image, cuts the power; what was acknowledged by then, and what is found."""
     image, copy = folder / "a.img", folder / "b.img"
+    # A mount namespace of another test may keep the last cut's file systems alive, and mount would reuse their loop devices for the same files.
+    for previous in (image, copy):
+        previous.unlink(missing_ok=True)
     with open(image, "wb") as file:
         file.truncate(IMAGE_BYTES)
     subprocess.run(["mkfs.ext4", "-q", "-F", image], check=True)
