@@ -207,7 +207,7 @@ void FollowerMachine::begin_copy(TrackedReplica& replica, const ReplicaSession& 
                                  bool is_whole) {
   context_.files.begin_copy(session, next, is_whole);
   replica.term.copy = Copy::kReceiving;
-  replica.term.copy_cut = is_whole ? kNoReplicaOffset : next.start;
+  replica.term.partial_copy_start = is_whole ? kNoReplicaOffset : next.start;
   replica.term.end = next.start;
   replica.term.log_epoch = next.epoch;
   context_.table.forget_durability(replica);
@@ -216,9 +216,9 @@ void FollowerMachine::begin_copy(TrackedReplica& replica, const ReplicaSession& 
 
 // A damaged offset may lie inside a batch. The leader notices that only if compaction has left it that batch. Otherwise
 // the truncation would end below the copy, which could then not replace the records that were just removed.
-protocol::Result<void> FollowerMachine::require_cut_between_batches(TrackedReplica& replica, storage::Offset next) {
+protocol::Result<void> FollowerMachine::require_batch_boundary(TrackedReplica& replica, storage::Offset next) {
   TrackedReplica::Term& term = replica.term;
-  if (term.end != term.copy_cut || next == term.end) return protocol::ok();
+  if (term.end != term.partial_copy_start || next == term.end) return protocol::ok();
   const boost::system::error_code error = make_error_code(storage::StorageErrc::corrupt);
   context_.files.drop_copy(replica.key);
   note_failed_copy(term, error);
@@ -268,7 +268,7 @@ protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const S
   }
   TRY_DO(require_fit(!term.reset_due && append.batch.base >= term.end && append.batch.epoch == term.log_epoch));
   if (term.copy == Copy::kReceiving) {
-    TRY_DO(require_cut_between_batches(replica, append.batch.base));
+    TRY_DO(require_batch_boundary(replica, append.batch.base));
     TRY_DO(extend_copy(replica, append));
     term.end = append.batch.end;
     return protocol::ok();
@@ -286,7 +286,7 @@ protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const S
   TRY_DO(require_fit(!term.reset_due && next.start >= term.end));
   TRY_DO(require_fit(next.epoch >= term.log_epoch && next.epoch <= replica.epoch()));
   if (term.copy == Copy::kReceiving) {
-    TRY_DO(require_cut_between_batches(replica, next.start));
+    TRY_DO(require_batch_boundary(replica, next.start));
     TRY_DO(extend_copy(replica, advance));
   } else {
     TRY_DO(context_.logs.advance(replica.key, next));

@@ -51,7 +51,7 @@ class FollowerMachine {
   bool keeps_log(const TrackedReplica& replica, storage::Offset from) const;
   void begin_copy(TrackedReplica& replica, const ReplicaSession& session, storage::EpochStart next, bool is_whole);
   /// Drops a copy of the log's end, in favour of a whole one, if continuing at `next` would skip its first offset.
-  protocol::Result<void> require_cut_between_batches(TrackedReplica& replica, storage::Offset next);
+  protocol::Result<void> require_batch_boundary(TrackedReplica& replica, storage::Offset next);
   protocol::Result<void> extend_copy(TrackedReplica& replica, const StreamMessage& message);
   void move_high_watermark(TrackedReplica& replica, storage::Offset fully_replicated) const;
   /// Acknowledges nothing more until the log, as it is now, is fsynced.

@@ -83,7 +83,7 @@ struct TrackedReplica {
     storage::LeaderEpoch log_epoch = {};
     storage::Offset leader_start = kNoReplicaOffset;
     storage::Offset leader_high_watermark = {};
-    storage::Offset copy_cut = kNoReplicaOffset;  // where the log is truncated for a copy of only its end
+    storage::Offset partial_copy_start = kNoReplicaOffset;  // the log is truncated here when that copy is installed
     protocol::Instant reopen_at = {};
     std::chrono::milliseconds space_wait = {};  // added to `reopen_at` while the log cannot be replaced in place
     bool reopen_due = true;
