@@ -109,16 +109,33 @@ TEST(WorkerTurns, GoToTheBrokerFirstAndThenToEachUser) {
   EXPECT_EQ(ran, "-abaa");
 }
 
+void use_five_milliseconds() {
+  for (const Duration end = thread_ran() + milliseconds(5); thread_ran() < end;) continue;
+}
+
 TEST(WorkerTurns, AreChargedBeforeTheRequestContinues) {
   boost::asio::io_context loop{1};
   Workers workers(1);
   const SharedAccount account = account_of("ann");
-  const auto spin = [] {
-    for (const Duration end = thread_ran() + milliseconds(5); thread_ran() < end;) continue;
-  };
-  spawn(loop, run_for_client(loop, account, workers.finish(loop, spin)));
+  const auto work = [] { use_five_milliseconds(); };
+  spawn(loop, run_for_client(loop, account, workers.finish(loop, work)));
   loop.run();
   EXPECT_GE(account->expected_cost(), milliseconds(5));
+}
+
+/// The scope is still open when the job runs, as if the loop had preempted the thread that woke it.
+TEST(WorkOnAnotherThread, IsChargedBeforeALoopSeesItsResult) {
+  using Post = void (*)(boost::asio::io_context&, Job);
+  for (const Post post : {Post{post_to}, Post{post_for_client<Job>}}) {
+    boost::asio::io_context loop{1};
+    const SharedAccount account = account_of("ann");
+    Duration charged{0};
+    const WorkScope scope(account);
+    use_five_milliseconds();
+    post(loop, [&] { charged = account->expected_cost(); });
+    loop.run();
+    EXPECT_GE(charged, milliseconds(5));
+  }
 }
 
 }  // namespace

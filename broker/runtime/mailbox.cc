@@ -1,6 +1,8 @@
 #include "broker/runtime/mailbox.h"
 
 #include <algorithm>
+
+#include "broker/runtime/client_account.h"
 #include "broker/runtime/spawn.h"
 
 namespace braid::broker {
@@ -27,11 +29,12 @@ void Mailbox::run_loop(boost::asio::io_context& loop) {
 }
 
 void Mailbox::post(Job job) {
+  MailSender& sender = mail_sender();
+  if (sender.loop != &get_io_context()) WorkScope::flush();  // a loop that is awake may take the job at once
   {
     const std::lock_guard lock(mutex_);
     jobs_.push_back(std::move(job));
   }
-  MailSender& sender = mail_sender();
   if (sender.loop == nullptr || sender.loop == &get_io_context()) return wake();
   if (sender.unwoken.empty()) {
     post_to(*sender.loop, [] {

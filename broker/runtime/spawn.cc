@@ -7,6 +7,8 @@
 #include <boost/asio/use_awaitable.hpp>
 #include <exception>
 
+#include "broker/runtime/client_account.h"
+
 namespace braid::broker {
 
 void spawn(boost::asio::io_context& loop, boost::asio::awaitable<void> task) {
@@ -22,7 +24,11 @@ void spawn(boost::asio::io_context& loop, boost::asio::awaitable<void> task, Job
                         [job = std::move(done)](const std::exception_ptr& /*none is thrown*/) mutable { job(); });
 }
 
-void post_to(boost::asio::io_context& loop, Job job) { boost::asio::post(loop, std::move(job)); }
+void post_to(boost::asio::io_context& loop, Job job) {
+  // The woken loop may answer the request, and begin the next one, before this thread runs again.
+  if (!loop.get_executor().running_in_this_thread()) WorkScope::flush();
+  boost::asio::post(loop, std::move(job));
+}
 
 boost::asio::awaitable<void> yield_to(boost::asio::io_context& loop) {
   return boost::asio::post(loop, boost::asio::use_awaitable);

@@ -69,7 +69,6 @@ boost::asio::awaitable<void> Workers::run_and_wait(boost::asio::io_context& loop
   Wake wake(loop);
   run([&work, &loop, &wake] {
     work();
-    WorkScope::flush();
     post_to(loop, [&wake] { wake.now(); });
   });
   co_await wake.wait();
