@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "broker/runtime/mailbox.h"
 #include "broker/runtime/process_figures.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/workers.h"
@@ -88,6 +89,20 @@ TEST_F(ClientScheduling, PausesClientsAfterARequestThatOverranItsSlice) {
   scheduler_.run(nullptr, [&ran] { ran += "broker,"; });
   loop_.run();
   EXPECT_EQ(ran, "broker,client");
+}
+
+TEST_F(ClientScheduling, WakesAnotherLoopBeforeTheSliceThatAChargeHasQueued) {
+  boost::asio::io_context target{1};
+  std::size_t woken_count = 0;
+  post_to(loop_, [&] {
+    scheduler_.run(account_of("ann"), [&] {
+      worked_ += kClientSlice;
+      Mailbox::of(target).post([] {});
+    });
+    scheduler_.run(account_of("bob"), [&] { woken_count = target.poll(); });
+  });
+  Mailbox::run_loop(loop_);
+  EXPECT_EQ(woken_count, 1U);
 }
 
 TEST(WorkerTurns, GoToTheBrokerFirstAndThenToEachUser) {

@@ -30,19 +30,22 @@ void Mailbox::run_loop(boost::asio::io_context& loop) {
 
 void Mailbox::post(Job job) {
   MailSender& sender = mail_sender();
-  if (sender.loop != &get_io_context()) WorkScope::flush();  // a loop that is awake may take the job at once
-  {
-    const std::lock_guard lock(mutex_);
-    jobs_.push_back(std::move(job));
-  }
-  if (sender.loop == nullptr || sender.loop == &get_io_context()) return wake();
-  if (sender.unwoken.empty()) {
+  const bool is_own_loop = sender.loop == &get_io_context();
+  const bool defers_wake = sender.loop != nullptr && !is_own_loop;
+  if (defers_wake && sender.unwoken.empty()) {
     post_to(*sender.loop, [] {
       std::vector<Mailbox*>& unwoken = mail_sender().unwoken;
       for (Mailbox* const mailbox : unwoken) mailbox->wake();
       unwoken.clear();
     });
   }
+  // A loop that is awake may take the job at once. The charge may queue a slice, so it follows the deferred wake.
+  if (!is_own_loop) WorkScope::flush();
+  {
+    const std::lock_guard lock(mutex_);
+    jobs_.push_back(std::move(job));
+  }
+  if (!defers_wake) return wake();
   if (std::ranges::find(sender.unwoken, this) == sender.unwoken.end()) sender.unwoken.push_back(this);
 }
 
