@@ -44,6 +44,7 @@ RequestThrottle::RequestThrottle(const Node& node, ClientFacts& client, std::str
                                  std::int16_t api_key, std::size_t frame_bytes) {
   QuotaMeter request_time(node, QuotaKind::kRequest, client, client_id);
   delay_ms_ = request_time.delay_ms();
+  if (delay_ms_ > 0) node.quotas.count_throttled_request();
   if (const SharedAccount& account = WorkScope::current_account(); account && node.quotas.any(QuotaKind::kRequest)) {
     account->set_meter([meter = std::move(request_time)](ClientAccount::Duration time) {
       meter.record(std::chrono::duration<double, std::centi>(time).count());

@@ -7,6 +7,7 @@ import unittest
 
 from access_calls import errors_in, fetch_body, new_topic, produce_body, quota, require, secured
 from harness.broker import Broker
+from harness.http_pages import ON, get
 from harness.records_on_the_wire import record_batch
 from user_client import UserClient
 
@@ -19,7 +20,7 @@ class Quotas(unittest.TestCase):
     def setUp(self):
         settings = {"allow.everyone.if.no.acl.found": "true", "quota.window.num": 2}  # a burst of one second
         settings["queued.max.request.bytes"] = 1 << 20
-        self.broker = self.enterContext(Broker(secured(["ann", "bob"]) | settings))
+        self.broker = self.enterContext(Broker(secured(["ann", "bob"]) | ON | settings))
         self.admin = self.connect("admin")
         require(self.admin, "create_topics", 7, topics=[new_topic("t")])
 
@@ -87,6 +88,7 @@ class Quotas(unittest.TestCase):
         self.set_quota(request_percentage=1e-9)
         ann = self.connect()
         self.assertEqual([require(ann, "list_groups", 4)["throttle_time_ms"] for _ in range(2)], [0, 1000])
+        self.assertIn('braid_quota_violations_total{quota="request_percentage"} 1\n', get(self.broker, "/metrics")[1])
 
     def test_mutations_are_rejected_in_new_versions_and_delayed_in_old_ones(self):
         self.set_quota(controller_mutation_rate=0.01)

@@ -61,7 +61,7 @@ ClientQuotas::Delay ClientQuotas::record(QuotaKind kind, const QuotaEntity& clie
   double seconds =
       bucket.level / bucket.limit - (kind == QuotaKind::kMutation ? mutation_burst_seconds_ : burst_seconds_);
   if (seconds <= 0) return {};
-  if (amount > 0) ++violation_counts_[static_cast<std::size_t>(kind)];
+  if (amount > 0 && kind != QuotaKind::kRequest) ++violation_counts_[static_cast<std::size_t>(kind)];
   // As in Kafka, request time delays by at most one window: a pause of the broker must not cost a client its session.
   if (kind == QuotaKind::kRequest) seconds = std::min(seconds, window_seconds_);
   using Seconds = std::chrono::duration<double>;
@@ -73,6 +73,11 @@ std::optional<double> ClientQuotas::window_allowance(QuotaKind kind, const Quota
   const EntityQuotas* const quota = quotas_->resolve(kind, client);
   if (quota == nullptr) return std::nullopt;
   return quota->limits.at(kind) * window_seconds_;
+}
+
+void ClientQuotas::count_throttled_request() {
+  const std::lock_guard lock(mutex_);
+  ++violation_counts_[static_cast<std::size_t>(QuotaKind::kRequest)];
 }
 
 std::uint64_t ClientQuotas::violation_count(QuotaKind kind) const {

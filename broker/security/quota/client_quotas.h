@@ -42,7 +42,9 @@ class ClientQuotas {
   /// What the client may use in one quota window. None if it has no quota.
   std::optional<double> window_allowance(QuotaKind kind, const QuotaEntity& client) const;
 
-  /// How often recorded usage has exceeded a quota.
+  /// Request time is recorded in many pieces, so record() does not count its violations. This counts one.
+  void count_throttled_request();
+  /// The requests and connections that have exceeded a quota.
   std::uint64_t violation_count(QuotaKind kind) const;
 
  private:
