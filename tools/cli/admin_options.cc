@@ -256,7 +256,7 @@ void describe_quota_set(CLI::App& command, QuotaCommandOptions& options) {
           rate && !limit && pair.substr(0, equals).ends_with("byte_rate"))
         limit = static_cast<double>(*rate);
       if (equals == 0 || !limit || pair.size() > client::kStringBytesMax)
-        return excerpt(text) + " is not KEY=NUMBER; write the number without separators, and a byte rate as in 10MB";
+        return excerpt(text) + " is not KEY=NUMBER; use no separators, and a unit only for a byte rate, as in 10MB";
       if (!options.edits.emplace(pair.substr(0, equals), limit).second) return excerpt(pair) + " repeats a key";
     }
     return options.edits.empty() ? "expected KEY=NUMBER" : "";

@@ -166,7 +166,9 @@ class Restore {
       return {};
     }
     if (unlisted_.contains(topic.source.topic))
-      return Failure{"it is not restored, because records could be missing. Repeat the command once it can be listed"};
+      return Failure{
+          "it is not restored, because records could be missing. Repeat the command once its folders in the bucket "
+          "can be listed"};
     topic.wanted = plan_restored_topic(topic.source, job_.request, *image_, report_.warnings);
     TRY_DO(job_.cluster.check_topic(topic.wanted));
     topic.states.resize(static_cast<std::size_t>(topic.wanted.partition_count));
