@@ -27,6 +27,7 @@ class TieredNode {
   void restart(std::shared_ptr<MemoryBucket> other = nullptr);
   /// Takes a snapshot of the directory /a while the node runs. It replaces the earlier one.
   void back_up();
+  storage::MemoryFileSystem& backup_disk() { return volumes_.shard(backup_); }
   /// Stops the node, and starts it on that snapshot, which must be of its first run.
   void restart_on_backup();
 

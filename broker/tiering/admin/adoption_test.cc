@@ -1,11 +1,14 @@
 // `braid remote adopt` on a node that runs on a backup of its data directory.
 #include <gtest/gtest.h>
 
+#include <chrono>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
 #include "broker/metadata/tiering_records.h"
+#include "broker/partition/hosted_store.h"
 #include "broker/testing/remote_jobs.h"
 #include "broker/tiering/catalog/catalog_format.h"
 #include "broker/tiering/manifest/object_keys.h"
@@ -236,9 +239,15 @@ TEST_P(AdoptionOnBackup, DeletingRecordsOfATopicWithoutAnUploadDoesNotHideTheLat
   ASSERT_TRUE(tiered.alter({{"remote.upload.ms", "0"}}, "u").ok());
   tiered.append(3, 20, "u");
   ASSERT_TRUE(tiered.uploads_all("u") && tiered.saves_topics());
+  // The command runs while the deleted records are unreadable, but the new local start still waits for its fsync.
+  tiered.backup_disk().observe([](const storage::MemoryCall& call) {
+    if (call.operation == storage::Operation::kSync) std::this_thread::sleep_for(std::chrono::milliseconds(50));
+  });
   tiered.restart_on_backup();
-  tiered.partition("u").request_start(storage::Offset{2});
-  ASSERT_TRUE(tiered.eventually([&] { return tiered.remote("u").start.value == 2; }));
+  Partition& partition = tiered.partition("u");
+  partition.request_start(storage::Offset{2});
+  const storage::ReadRequest deleted{storage::Offset{1}, storage::Offset{2}, 1};
+  ASSERT_TRUE(tiered.eventually([&] { return partition.store().plan_read(partition, deleted).has_error(); }));
   EXPECT_TRUE(mentions(adopt(), R"("start_offset":2,"end_offset":5,"action":"continue")"));
   EXPECT_EQ(tiered.remote("u").start.value, 2);
 }

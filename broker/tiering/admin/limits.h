@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 
@@ -32,7 +33,9 @@ inline constexpr std::int64_t kCatalogPollMs = 100;
 inline constexpr std::int64_t kUnsavedUploadClockSkewMs = 60'000;
 /// An adoption looks for the last record of a log below this many transaction markers.
 inline constexpr std::int64_t kTrailingMarkersMax = 4096;
-/// It reads that record up to this many times, since relocation or retention can move or delete it during a read.
-inline constexpr int kLogSampleAttemptsMax = 3;
+/// It retries the read of that record for about 30 s, since relocation or retention can move or delete it. A deleted
+/// record is unreadable at once, but the log start only passes it after an fsync.
+inline constexpr int kLogSampleAttemptsMax = 1500;
+inline constexpr std::chrono::milliseconds kLogSampleRetryDelay{20};
 
 }  // namespace braid::broker

@@ -98,7 +98,7 @@ class LaneCluster final : public JobCluster {
     const protocol::Result<void> committed = co_await metadata_.commit(on_latest);
     outcome_ = outcome_of_commit(committed);
   }
-  /// During the read, the batch can be relocated, or the log start can pass it. The next attempt sees that.
+  /// During the read, the batch can be relocated, or the log start can pass it. A later attempt sees that.
   Step sample_on_lane(protocol::Uuid topic, std::int32_t index, storage::Offset limit, LocalLogSample& sample) {
     for (int attempt = 0; attempt < kLogSampleAttemptsMax; ++attempt) {
       const Partition* const partition = registry_.find(topic, index);
@@ -117,6 +117,7 @@ class LaneCluster final : public JobCluster {
       if (read.error() != make_error_code(storage::StorageErrc::stale_read) &&
           read.error() != make_error_code(storage::StorageErrc::offset_out_of_range))
         co_return;
+      co_await delay(kLogSampleRetryDelay);
     }
   }
 
