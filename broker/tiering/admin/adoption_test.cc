@@ -10,6 +10,7 @@
 #include "broker/metadata/tiering_records.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/testing/remote_jobs.h"
+#include "broker/tiering/catalog/catalog.h"
 #include "broker/tiering/catalog/catalog_format.h"
 #include "broker/tiering/manifest/object_keys.h"
 #include "broker/tiering/manifest/stored_partition.h"
