@@ -2,8 +2,8 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <future>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -241,8 +241,10 @@ TEST_P(AdoptionOnBackup, DeletingRecordsOfATopicWithoutAnUploadDoesNotHideTheLat
   tiered.append(3, 20, "u");
   ASSERT_TRUE(tiered.uploads_all("u") && tiered.saves_topics());
   // The command runs while the deleted records are unreadable, but the new local start still waits for its fsync.
-  tiered.backup_disk().observe([](const storage::MemoryCall& call) {
-    if (call.operation == storage::Operation::kSync) std::this_thread::sleep_for(std::chrono::milliseconds(50));
+  // Each fsync is held until the command has ended, but with a timeout, because the command must wait for one.
+  std::promise<void> command_ended;
+  tiered.backup_disk().observe([ended = command_ended.get_future().share()](const storage::MemoryCall& call) {
+    if (call.operation == storage::Operation::kSync) ended.wait_for(std::chrono::milliseconds(50));
   });
   tiered.restart_on_backup();
   Partition& partition = tiered.partition("u");
@@ -250,6 +252,7 @@ TEST_P(AdoptionOnBackup, DeletingRecordsOfATopicWithoutAnUploadDoesNotHideTheLat
   const storage::ReadRequest deleted{storage::Offset{1}, storage::Offset{2}, 1};
   ASSERT_TRUE(tiered.eventually([&] { return partition.store().plan_read(partition, deleted).has_error(); }));
   EXPECT_TRUE(mentions(adopt(), R"("start_offset":2,"end_offset":5,"action":"continue")"));
+  command_ended.set_value();
   EXPECT_EQ(tiered.remote("u").start.value, 2);
 }
 
