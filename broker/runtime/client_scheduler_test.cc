@@ -98,6 +98,7 @@ TEST_F(ClientScheduling, WakesAnotherLoopBeforeTheSliceThatAChargeHasQueued) {
     scheduler_.run(account_of("ann"), [&] {
       worked_ += kClientSlice;
       Mailbox::of(target).post([] {});
+      EXPECT_EQ(WorkScope::current_account()->expected_cost(), kClientSlice) << "charged although the wake is deferred";
     });
     scheduler_.run(account_of("bob"), [&] { woken_count = target.poll(); });
   });
