@@ -17,6 +17,7 @@ from bench import (
     security,
     share,
     simulation,
+    site_latency,
     tags,
     throughput,
     tiering,
@@ -27,8 +28,8 @@ from harness import kafka
 
 BENCHMARKS: dict[str, ModuleType] = {"throughput": throughput, "lane": lane, "broker": broker, "cluster": cluster, "security": security, "share": share,
                                      "mirror": mirror, "tags": tags, "retention": retention, "transactions": transactions, "schedule": schedule,
-                                     "tiering": tiering, "simulation": simulation}
-BESIDE_KAFKA = ("throughput", "cluster", "security", "share", "mirror")
+                                     "tiering": tiering, "simulation": simulation, "site": site_latency}
+BESIDE_KAFKA = ("throughput", "cluster", "security", "share", "mirror", "site")
 SMOKE = "--rounds 1 --jvm-warm-up 0.5"
 
 
@@ -59,6 +60,8 @@ def download(options: argparse.Namespace) -> None:
         mirror.connect_worker()
     if options.name == "tiering":
         tiering.download(options)
+    if options.name == "site":
+        site_latency.download(options)
     if options.name == "cluster" and "events" in options.measures:
         cluster_events.producer_program()
 

@@ -31,6 +31,7 @@ class Volumes:
 
     model: Model
     gib: int
+    has_room_for_others: bool = False  # the data directory is a folder of the volume instead of its root
 
 
 @dataclasses.dataclass(frozen=True)
@@ -74,6 +75,7 @@ class Deployment:
         self.folder = pathlib.Path(tempfile.mkdtemp(dir=parent))
         self.brokers: dict[int, servers.NodeProcess] = {}
         self.services: list[ServerProcess] = []
+        self.volumes: list[pathlib.Path] = []  # their mount points
         self.anonymous_mib_max = 0.0
         self.warmed_up: dict[str, bool] = {}  # by workload: whether its rate stopped rising
         self._settings: dict[int, Settings] = {}
@@ -99,10 +101,7 @@ class Deployment:
     def _prepare(self, node: servers.Node, settings: Settings, count: int) -> None:
         node.folder.mkdir()
         if self._volumes:
-            try:
-                self._mounts.enter_context(mounted(node.folder / "data", self._volumes.model, self._volumes.gib))
-            except VolumeError as error:
-                raise Failed(str(error)) from error
+            self._mount(node.folder / "data", self._volumes)
         self._settings[node.id] = settings
         servers.write_config(node, settings)
         self._kind.format(node)
@@ -112,6 +111,16 @@ class Deployment:
         broker.START_SECONDS *= count  # they share the cores
         if isinstance(self._kind, BraidBuild):
             broker.POLL_SECONDS = 0.001  # its start takes milliseconds, and is measured
+
+    def _mount(self, data: pathlib.Path, volumes: Volumes) -> None:
+        root = data.with_name("volume") if volumes.has_room_for_others else data
+        try:
+            self.volumes.append(self._mounts.enter_context(mounted(root, volumes.model, volumes.gib)))
+        except VolumeError as error:
+            raise Failed(str(error)) from error
+        if root != data:
+            (root / data.name).mkdir()
+            data.symlink_to(root / data.name)
 
     def add_broker(self) -> int:
         """Starts one more broker of a cluster, and returns its id."""

@@ -24,6 +24,7 @@ from harness.broker import PROGRAM
 
 PAGE = arguments.ROOT / "docs/internals/benchmark_results.md"
 CATCH_UP = "throughput --catch-up --mib 512 --cases"
+SITE_CLIENTS = "site --seconds 1.5 --cases librdkafka,idempotent,java,franz-go,sync-commit,async-commit,copier"
 SECTIONS: Mapping[str, Sequence[str]] = {
     "cores": ["lane --cases cpu --seconds 1 --mib 128", "broker durable durable-batches --partitions 128", "lane --cases restart --mib 128",
               "throughput --directories 50 --seconds 2.5"],
@@ -42,8 +43,10 @@ SECTIONS: Mapping[str, Sequence[str]] = {
                  "cluster idle failover --only braid --failover-partitions 10000 --seconds 3"],
     "simulation": ["simulation"],
     "cluster-events": ["cluster events --volume cloud --warm-up 20"],
+    "site": [f"{SITE_CLIENTS},single,pipelined,reused --brokers 1", "site --cases neighbour,partitions --brokers 1 --latencies 0.7 --no-kafka",
+             f"{SITE_CLIENTS} --brokers 3"],
 }
-WITHOUT_SINGLE_KAFKA = ("cores", "startup", "tags", "schedule", "tiering", "clusters", "simulation", "cluster-events")
+WITHOUT_SINGLE_KAFKA = ("cores", "startup", "tags", "schedule", "tiering", "clusters", "simulation", "cluster-events", "site")
 
 
 def program_revision() -> str:

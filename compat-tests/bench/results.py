@@ -7,6 +7,8 @@ from collections.abc import Collection
 from typing import Any, Self
 
 Samples = dict[str, list[float]]  # by column
+NAMED_ROWS_MAX = 8  # for one marked round
+EXTRA_DISK_LATENCIES_MAX = 2  # how much longer than on Kafka a client may wait
 
 
 def progress(text: str) -> None:
@@ -24,11 +26,15 @@ def summary(samples: list[float]) -> str:
     return median if len(samples) == 1 else f"{median} ({low}–{high})"
 
 
+def median_of_rounds(values: dict[int, float], marked: Collection[int]) -> float | None:
+    """The keys are the indexes of the rounds. Marked rounds are left out if two others remain."""
+    unmarked = [value for index, value in values.items() if index not in marked]
+    return statistics.median(unmarked if len(unmarked) >= 2 else values.values()) if values else None
+
+
 def neighbour_ratio(ours: list[float], theirs: list[float], marked: Collection[int] = ()) -> float | None:
     """The median of the ratios within each round. Marked rounds are left out if two others remain. None if the divisors are 0."""
-    ratios = {index: our / their for index, (our, their) in enumerate(zip(ours, theirs, strict=False)) if their}
-    unmarked = [ratio for index, ratio in ratios.items() if index not in marked]
-    return statistics.median(unmarked if len(unmarked) >= 2 else ratios.values()) if ratios else None
+    return median_of_rounds({index: our / their for index, (our, their) in enumerate(zip(ours, theirs, strict=False)) if their}, marked)
 
 
 @dataclasses.dataclass
@@ -51,6 +57,7 @@ class Table:
     baseline: str  # the column that the others are divided by, if the table has it
     rows: dict[str, Samples] = dataclasses.field(default_factory=dict)
     marks: dict[str, dict[str, str]] = dataclasses.field(default_factory=dict)  # why, by row and by the number of the round
+    disk_latency_ms: float = 0  # if set, times in ms are compared by their difference in this unit, and other rows are not compared
 
     def name_of(self, row: str) -> str:
         return f"{row}, {self.title}" if self.title else row
@@ -74,14 +81,24 @@ class Table:
         is_loss = round(ratio, 2) < 1 if self.name_of(row).endswith("/s") else round(ratio, 2) > 1
         return f"**{number_text(ratio)}**" if is_loss else number_text(ratio)
 
+    def extra_disk_latencies(self, row: str, column: str) -> str:
+        """The median of the differences within each round. It is bold if it exceeds the allowance."""
+        cells = self.rows[row]
+        rounds = zip(cells.get(column, []), cells.get(self.baseline, []), strict=False)
+        extra = median_of_rounds({index: (our - their) / self.disk_latency_ms for index, (our, their) in enumerate(rounds)}, self.marked_indexes(row))
+        if extra is None or not row.endswith(", ms"):
+            return ""
+        return f"**{extra:+,.1f}**" if round(extra, 1) > EXTRA_DISK_LATENCIES_MAX else f"{extra:+,.1f}"
+
     def markdown(self) -> str:
+        comparison, compare = ("extra disk latencies", self.extra_disk_latencies) if self.disk_latency_ms else ("ratio", self.ratio)
         columns = sorted(dict.fromkeys(column for cells in self.rows.values() for column in cells), key=lambda column: column == self.baseline)
         compared = columns[:-1] if self.baseline in columns else []
-        head = [self.title or "measure", *columns, *(["ratio"] if len(compared) == 1 else [f"ratio, {column}" for column in compared])]
+        head = [self.title or "measure", *columns, *([comparison] if len(compared) == 1 else [f"{comparison}, {column}" for column in compared])]
         lines = [head, ["---"] * len(head)]
         for row, cells in self.rows.items():
             lines.append([f"{row} †" if row in self.marks else row, *(summary(cells[column]) if column in cells else "" for column in columns),
-                          *(self.ratio(row, column) for column in compared)])
+                          *(compare(row, column) for column in compared)])
         return "\n".join(f"| {' | '.join(line)} |" for line in lines)
 
 
@@ -121,8 +138,14 @@ class Results:
                 self.tables[index].mark(row, sample, reason)
 
     def mark_lines(self) -> list[str]:
-        return list(dict.fromkeys(f"{row}, round {number}: {reason}" for table in self.tables for row, rounds in table.marks.items()
-                                  for number, reason in rounds.items()))
+        """A round that measured many rows gets one line for all of them."""
+        marked: dict[str, list[str]] = {}
+        for table in self.tables:
+            for row, rounds in table.marks.items():
+                for number, reason in rounds.items():
+                    marked.setdefault(f"round {number}: {reason}", []).append(row)
+        named = {mark: [f"{len(rows)} rows"] if len(rows) > NAMED_ROWS_MAX else rows for mark, rows in marked.items()}
+        return list(dict.fromkeys(f"{row}, {mark}" for mark, rows in named.items() for row in rows))
 
     def note(self, text: str) -> None:
         if text not in self.notes:
@@ -133,6 +156,7 @@ class Results:
             for row, cells in table.rows.items():
                 self.table(table.title, table.baseline).rows.setdefault(row, {}).update(cells)
             self.table(table.title, table.baseline).marks.update(table.marks)
+            self.table(table.title, table.baseline).disk_latency_ms = table.disk_latency_ms
         for text in other.notes:
             self.note(text)
 

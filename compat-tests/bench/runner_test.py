@@ -14,7 +14,7 @@ import tempfile
 import unittest
 import unittest.mock
 
-from bench import arguments, commands, json_output, method, page, publish
+from bench import arguments, commands, json_output, method, page, publish, site_cases
 from bench.__main__ import run_benchmark
 from bench.lab import Lab, Run
 from bench.processes import Child, Failed
@@ -78,6 +78,18 @@ class Method(RunnerCase):
             "| measure | Braid | Kafka | ratio |", "| --- | --- | --- | --- |", "| rate, MiB/s | 1,000 (900–1,500) | 2,000 (1,800–2,500) | **0.50** |",
             "| CPU, s/GB | 0.50 | 2 | 0.25 |", "| p99, ms | 30 | 12.5 | **2.40** |", "| alone, ms | 1 |  |  |"])
 
+    def test_a_wait_of_more_than_two_disk_latencies_beyond_kafka_is_bold_also_after_saving(self):
+        results, saved = Results(), Results()
+        table = results.table("at 2.5 ms")
+        table.disk_latency_ms = 2.5
+        for row, ours, theirs in (("at the limit, ms", 12, 7), ("above it, ms", 13, 7), ("faster, ms", 2, 7), ("total, s", 90, 1)):
+            table.add(row, "Braid", ours)
+            table.add(row, "Kafka", theirs)
+        saved.merge(Results.load(json.loads(json.dumps(dataclasses.asdict(results)))))
+        self.assertEqual(saved.markdown().splitlines(), [
+            "| at 2.5 ms | Braid | Kafka | extra disk latencies |", "| --- | --- | --- | --- |", "| at the limit, ms | 12 | 7 | +2.0 |",
+            "| above it, ms | 13 | 7 | **+2.4** |", "| faster, ms | 2 | 7 | -2.0 |", "| total, s | 90 | 1 |  |"])
+
     def test_rounds_alternate(self):
         with unittest.mock.patch.object(Run, "sync"):
             self.assertEqual([name for name, _ in self.new_run(rounds=3).rounds("", {"A": 1, "B": 2})], list("ABBAAB"))
@@ -131,10 +143,34 @@ class Method(RunnerCase):
 
     def test_bad_usage_is_refused(self):
         for line in ("throughput --cases one", "throughput --catch-up --cases reads", "lane --rounds 0", "share --seconds nan", "broker nothing",
-                     "tags --records 7", "cluster --override x"):
+                     "tags --records 7", "cluster --override x", "site --latencies 0", "site --cases sarama"):
             with self.subTest(line), self.assertRaises(SystemExit) as ended:
                 commands.parse(line.split())
             self.assertEqual(ended.exception.code, 2)
+
+
+class SiteCases(RunnerCase):
+    """On the local disk, and with a shell script as the producer. smoke_test.py has the volumes and the real clients."""
+
+    def setUp(self):
+        super().setUp()
+        options = commands.parse(["site", "--smoke", "--override", "http.listener=127.0.0.1:0"])
+        options.seconds = options.warm_up = 0
+        self.site = site_cases.Site(Run(self.enterContext(Lab(self.data)), options).braid(), True, options, 1)
+
+    def write(self, records, status=0):
+        report = json.dumps({"records": records, "latency_ms": {"measured": {"p50": 7}}})
+        return self.site.write(["sh", "-c", f"echo acknowledged >&2; cat >/dev/null; echo '{report}'; exit {status}"])
+
+    def test_a_failed_write_or_a_missing_record_fails_the_case(self):
+        self.assertEqual(self.write(records=0), {"p50, ms": 7})
+        with self.assertRaisesRegex(Failed, "exited with code 1"):
+            self.write(records=0, status=1)
+        with unittest.mock.patch("bench.site_cases.STORED_SECONDS", 0), self.assertRaisesRegex(AssertionError, "exactly the 1 acknowledged"):
+            self.write(records=1)
+
+    def test_pipelined_commits_are_stored_and_their_fsyncs_counted(self):
+        self.assertGreaterEqual(self.site.commit_pipelined()["fsyncs"], 1)
 
 
 class CommandLine(RunnerCase):

@@ -8,12 +8,12 @@ import sys
 import tempfile
 import unittest
 
-from bench import cluster_events, publish
+from bench import cluster_events, commands, publish, site_latency
 from harness import fetched
 from harness.broker import PROGRAM, SANITIZED
 from volume.mount import missing_requirement
 
-ON_VOLUMES = ("simulation", "cluster-events")
+ON_VOLUMES = ("simulation", "cluster-events", "site")
 UNPUBLISHED = ("broker", "retention", "schedule", *([] if SANITIZED else ["transactions"]))  # it checks that freed memory is returned
 
 
@@ -44,17 +44,39 @@ class Smoke(unittest.TestCase):
         except fetched.NotRun as reason:
             self.skipTest(str(reason))
 
+    def require_site_clients(self):
+        try:
+            site_latency.download(commands.parse(["site"]))
+        except fetched.NotRun as reason:
+            self.skipTest(str(reason))
+
     @unittest.skipIf(SANITIZED, "one section preloads a library, which a sanitizer does not allow")
     def test_every_section_without_a_volume_is_measured(self):
         self.published(*(name for name in publish.SECTIONS if name not in ON_VOLUMES))
 
     @unittest.skipIf(missing_requirement(), missing_requirement())
     def test_the_sections_on_volumes_are_measured(self):
-        self.require_producers()
+        self.require_site_clients()
         text = self.published(*ON_VOLUMES)
         self.assertIn("Each broker has its own **modelled disk**", text)
         for row in ("the broker returns: disk reads, operations", "a broker is added: in sync after, s", "`partition`: durable bulk writes, MiB/s"):
             self.assertRegex(text, rf"\| {row}( †)? \| [\d,.]+ \| [\d,.]+ \|")
+        for brokers in ("1 broker", "3 brokers"):
+            self.assertIn(f"| {brokers} at 0.7 ms | Braid | Kafka | extra disk latencies |", text)
+
+    @unittest.skipIf(missing_requirement(), missing_requirement())
+    def test_json_of_site(self):
+        self.require_site_clients()
+        output = self.output_of(f"site --no-kafka --brokers 1 --baseline {PROGRAM}")
+        writers = ("one record of 16 KiB at a time", "franz-go", "librdkafka", "librdkafka, idempotent", "Java", "franz-go beside a temporary file",
+                   "franz-go in a reused log file", "franz-go, 24 partitions")
+        timed = [*(f"{writer}:" for writer in writers), *(f"copier: {name}" for name in ("transaction", "sending its offsets", "its commit")),
+                 *(f"consumer, {kind} commits: {name}" for kind in ("synchronous", "asynchronous") for name in ("commit", "end to end"))]
+        rows = [*(f"{row} {name}, ms" for row in timed for name in ("p50", "p99")), "one record of 16 KiB at a time: p50, disk latencies",
+                "20 pipelined offset commits: time for all, s", "20 pipelined offset commits: fsyncs"]
+        self.assertCountEqual(output, [f"{row}, 1 broker at 0.7 ms" for row in rows])
+        self.assertEqual({tuple(cells) for cells in output.values()}, {("Braid", "baseline")})
+        self.assertGreater(min(sample for cells in output.values() for samples in cells.values() for sample in samples), 0)
 
     def test_json_of_cluster_events(self):
         self.require_producers()

@@ -77,8 +77,8 @@ def python():
     return program
 
 
-def java():
-    """The words before the arguments of the Java driver."""
+def java(main_class="clients.Driver"):
+    """The words before the arguments of the Java driver, or of another class beside it."""
     for tool in ("java", "javac"):
         needs(tool, "openjdk-17-jdk-headless")
     needs("mvn", "maven")
@@ -93,7 +93,7 @@ def java():
             shutil.rmtree(classes, ignore_errors=True)
             build(["javac", "--release", "17", "-Xlint:all,-processing", "-Werror", "-d", classes, "-cp", jars.read_text(), *sources])
     return ["java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx512m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
-            "-cp", f"{classes}{os.pathsep}{jars.read_text()}", "clients.Driver"]
+            "-cp", f"{classes}{os.pathsep}{jars.read_text()}", main_class]
 
 
 def go(client):

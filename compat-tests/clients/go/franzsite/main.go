@@ -4,11 +4,13 @@
 //
 // Each line of standard input ends a phase and names it. After the end of the input, the program waits for all
 // acknowledgements and prints JSON. A record belongs to the phase in which it was due, and its latency counts from then.
+// Each value begins with that time, as big-endian nanoseconds since the epoch, so that a consumer can do the same.
 package main
 
 import (
 	"bufio"
 	"context"
+	"encoding/binary"
 	"encoding/json"
 	"log"
 	"math"
@@ -50,13 +52,15 @@ func (s *site) produce(first int) {
 		log.Fatalf("cannot create a producer: %v", err)
 	}
 	defer client.Close()
-	value, random := make([]byte, recordBytes), rand.New(rand.NewPCG(uint64(first), 0))
+	random := rand.New(rand.NewPCG(uint64(first), 0))
 	for number := first; ; number += producers {
 		due := time.Duration(number) * time.Second / time.Duration(s.rate)
 		if int64(due) >= s.end.Load() {
 			break
 		}
 		time.Sleep(due - time.Since(s.began))
+		value := make([]byte, recordBytes)
+		binary.BigEndian.PutUint64(value, uint64(s.began.Add(due).UnixNano()))
 		record := &kgo.Record{Topic: s.topics[random.IntN(len(s.topics))], Key: []byte(strconv.Itoa(number)), Value: value}
 		client.Produce(context.Background(), record, func(_ *kgo.Record, err error) {
 			if err != nil {
