@@ -7,10 +7,13 @@ from typing import Any
 
 from harness.broker import eventually, run
 from harness.cluster_admin import Admin
+from harness.schema_client import Fields
 from harness.server_process import HOST
 from harness.transaction_calls import Session
 
 TIERED = {"remote.storage.enable": "true", "remote.upload.ms": 0, "local.retention.bytes": 0, "retention.ms": -1}
+LATEST, EARLIEST_LOCAL = -1, -4
+NOT_LEADER_OR_FOLLOWER = 6
 
 
 def tiering_settings(bucket: pathlib.Path, interval_ms: int = 20) -> dict[str, object]:
@@ -26,8 +29,26 @@ def bucket_files(bucket: pathlib.Path) -> list[pathlib.Path]:
 
 
 def await_remote_only(port: int, topic: str, index: int = 0) -> None:
-    """Waits until this broker's replica has no local records. Some must have been written."""
-    eventually(lambda: Admin(port).stored(topic).get(index, {}).get("partition_size") == 0, f"the local records of {topic} to be dropped")
+    """Waits until this broker's replica has no local records. Some must have been written.
+
+    The size falls when the trim is submitted, but the local log start moves only when the trim is fsynced. On a leader, the wait covers both, so
+    the result survives a kill. A follower does not answer ListOffsets, so its trim may not be durable yet.
+    """
+    admin = Admin(port)
+
+    def list_offset(timestamp: int) -> Fields:
+        wanted = {"name": topic, "partitions": [{"partition_index": index, "timestamp": timestamp}]}
+        return dict(admin.call("list_offsets", 8, replica_id=-1, topics=[wanted])["topics"][0]["partitions"][0])
+
+    def is_remote_only() -> bool:
+        if admin.stored(topic).get(index, {}).get("partition_size") != 0:
+            return False
+        local_start, end = list_offset(EARLIEST_LOCAL), list_offset(LATEST)
+        if local_start["error_code"] == NOT_LEADER_OR_FOLLOWER:
+            return True
+        return bool(local_start["error_code"] == end["error_code"] == 0 and local_start["offset"] == end["offset"])
+
+    eventually(is_remote_only, f"the local records of {topic} to be dropped")
 
 
 def remote(port: int, command: str, *arguments: str) -> tuple[int, dict[str, Any]]:

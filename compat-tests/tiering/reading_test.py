@@ -15,6 +15,7 @@ from harness import log_dirs, partition_calls
 from harness.broker import Broker, eventually, run
 from harness.cluster_admin import Admin
 from harness.config_calls import TOPIC
+from harness.faults import Faults
 from harness.http_pages import get, scrape
 from harness.records_on_the_wire import record_batch
 from harness.schema_client import call
@@ -37,8 +38,8 @@ class RemoteReads(unittest.TestCase):
         self.settings = SETTINGS | tiering_settings(self.bucket) | {"log.dirs": directory / "data"}
         self.start()
 
-    def start(self, changes=None):
-        self.broker = self.enterContext(Broker(self.settings | (changes or {})))
+    def start(self, changes=None, environment=None):
+        self.broker = self.enterContext(Broker(self.settings | (changes or {}), environment=environment))
         self.session = self.enterContext(contextlib.closing(Session(self.broker.port)))
 
     def restart(self, changes=None):
@@ -104,6 +105,20 @@ class RemoteReads(unittest.TestCase):
         Producer(self.session, "p").send("open", "x")
         self.write(17, 46, "open")
         eventually(lambda: self.special_offsets("open") == (0, 46, 16, 15, 16), "the upload up to the transaction")
+
+    def test_local_records_that_were_dropped_on_a_slow_disk_do_not_return_after_a_kill(self):
+        faults = self.enterContext(Faults())
+        self.broker.kill()
+        self.start(environment=faults.environment)
+        self.session.create("t", configs=TIERED | HOLD_UPLOADS)
+        self.write(0, 3)
+        faults.begin("write-milliseconds", 100)
+        faults.begin("sync-milliseconds", 100)
+        self.configure(TIERED)
+        await_remote_only(self.broker.port, "t")
+        self.assertEqual(self.special_offsets(), (0, 3, 3, 2, -1))
+        self.restart({"remote.log.storage.system.enable": "false"})  # so that it cannot drop them again
+        self.assertEqual(self.special_offsets()[2], 3)
 
     def test_clients_and_operators_see_one_log(self):
         self.session.create("t", configs=TIERED | {"tag.header": "tag"})
