@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/replication/machine/limits.h"
+#include "broker/replication/machine/offset_order.h"
 #include "broker/replication/protocol/recovery_rules.h"
 #include "storage/errors.h"
 
@@ -55,6 +56,7 @@ std::optional<ReplicaProposal::Kind> FollowerMachine::step(TrackedReplica& repli
     term.objection.reset();
     term.reopen_due = true;
   }
+  check_follower_order(replica);
   report_to_leader(replica);
   return term.objection;
 }

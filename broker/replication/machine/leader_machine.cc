@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "broker/replication/machine/limits.h"
+#include "broker/replication/machine/offset_order.h"
 #include "broker/replication/protocol/recovery_rules.h"
 #include "broker/replication/protocol/resignation.h"
 #include "broker/replication/protocol/safety_rules.h"
@@ -96,7 +97,9 @@ std::optional<ReplicaProposal::Kind> LeaderMachine::step(TrackedReplica& replica
     if (context_.logs.view(replica.key).last_epoch() > replica.epoch()) return ReplicaProposal::Kind::kRaiseEpoch;
     return std::nullopt;
   }
+  const storage::Offset previous_high_watermark = replica.watermarks.high_watermark;
   move_watermarks(replica);
+  check_leader_order(replica, previous_high_watermark);
   for (FollowerProgress& follower : replica.term.followers) {
     if (follower.stage == FollowerProgress::Stage::kClosed && context_.peers.contains(follower.broker))
       open_session(replica, follower);

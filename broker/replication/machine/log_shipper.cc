@@ -12,6 +12,11 @@ void note_checked(FollowerProgress& follower, const CatchUpBatches& read) {
   follower.checked_end = read.complete ? kNoReplicaOffset : read.batches.back().end;
 }
 
+/// A batch's CRC does not cover its base offset, so a damaged log can return offsets that it never had.
+bool passes_log_end(const CatchUpBatches& read, storage::Offset end) {
+  return std::ranges::any_of(read.batches, [end](const ReplicaBatch& batch) { return batch.end > end; });
+}
+
 }  // namespace
 
 void LogShipper::start(TrackedReplica& replica, FollowerProgress& follower, storage::Offset from) {
@@ -164,7 +169,9 @@ void LogShipper::send_chunk(const ChannelId& id, Channel& channel, std::span<con
   bool failed = true;
   for (std::size_t i = 0; i < chunk.size(); ++i) {
     const auto [replica, follower] = find_recipient(id.first, chunk[i]);
-    const bool has_result = results[i].complete || !results[i].batches.empty();
+    const bool is_damaged = replica != nullptr && passes_log_end(results[i], replica->term.end);
+    if (is_damaged) context_.table.note_damage(*replica, chunk[i].range.from);
+    const bool has_result = !is_damaged && (results[i].complete || !results[i].batches.empty());
     if (has_result || replica == nullptr) failed = false;
     if (replica == nullptr) continue;
     if (!has_result) {

@@ -43,6 +43,13 @@ void ReplicaTable::wake(List list, std::size_t count_max) {
     if (TrackedReplica* replica = pop(list)) changed(*replica);
 }
 
+bool ReplicaTable::note_damage(TrackedReplica& replica, storage::Offset offset) {
+  if (replica.damaged_at != kNoReplicaOffset && replica.damaged_at <= offset) return false;
+  replica.damaged_at = offset;
+  changed(replica);
+  return true;
+}
+
 void ReplicaTable::forget_durability(TrackedReplica& replica) {
   replica.term.generation = ++last_generation_;
   replica.term.synced = false;

@@ -39,6 +39,9 @@ class ReplicaTable {
   /// Moves a list's first replicas to kChanged.
   void wake(List list, std::size_t count_max = SIZE_MAX);
 
+  /// Records that the log is corrupt at `offset`. Returns false if damage at or below it is already known.
+  bool note_damage(TrackedReplica& replica, storage::Offset offset);
+
   /// From now on only the waits that follow make the replica durable.
   void forget_durability(TrackedReplica& replica);
   /// Raises `durable_end` to the replica's current end once the log is as durable as the partition requires.

@@ -10,6 +10,7 @@
 #include "broker/replication/machine/leader_machine.h"
 #include "broker/replication/machine/limits.h"
 #include "broker/replication/machine/log_shipper.h"
+#include "broker/replication/machine/offset_order.h"
 #include "broker/replication/machine/replica_table.h"
 #include "broker/replication/protocol/recovery_rules.h"
 #include "protocol/base/check.h"
@@ -200,6 +201,7 @@ struct Replicator::Parts {
       const bool in_session = std::is_same_v<Message, StreamOpen> || message.session.number == replica->term.session;
       if (!in_session || message.session.number == 0) return true;
       const protocol::Result<void> applied = follower.receive(*replica, message);
+      check_follower_order(*replica);
       if (applied.has_value()) return true;
       if (applied.error() == storage::StorageErrc::not_yet) return false;
       follower.abandon_session(*replica);
@@ -341,10 +343,7 @@ void Replicator::files_finished(const ReplicaKey& key, const ReplacedFrom& outco
 
 bool Replicator::damaged(const ReplicaKey& key, storage::Offset offset) {
   TrackedReplica* replica = parts_->context.table.find(key);
-  if (replica == nullptr || (replica->damaged_at != kNoReplicaOffset && replica->damaged_at <= offset)) return false;
-  replica->damaged_at = offset;
-  parts_->context.table.changed(*replica);
-  return true;
+  return replica != nullptr && parts_->context.table.note_damage(*replica, offset);
 }
 
 void Replicator::set_full(const ReplicaKey& key, bool is_full) {

@@ -335,6 +335,17 @@ TEST(Replicator, ASlowPeerIsServedFromTheLogAndThenLiveAgain) {
   EXPECT_EQ(broker.count_sent(StreamAppend{}), 3);
 }
 
+TEST(Replicator, AReadBeyondTheLogEndIsTreatedAsDamageAndNotSent) {
+  Fixture broker;
+  broker.start(kSelf);
+  broker.deliver(StreamOpened{kSession, Offset{4}});
+  const CatchUpBatches read{{{Offset{4}, Offset{5}}, {Offset{500}, Offset{501}}}, true};
+  broker.replicator.read_finished(broker.last_read, {&read, 1});
+  broker.wait(0s);
+  EXPECT_EQ(broker.count_sent(StreamAppend{}), 0);
+  EXPECT_EQ(broker.replicator.take_proposals(1).at(0).kind, ReplicaProposal::Kind::kDamaged);
+}
+
 TEST(Replicator, AFollowerThatIsAlwaysOneBatchBehindJoinsTheIsr) {
   Fixture broker;
   broker.start(kSelf, {kSelf});
