@@ -75,6 +75,12 @@ function(braid_test_objects name optimized)
   braid_speed_up(${name})
 endfunction()
 
+# braid_list_test(kind name field ...): adds a line to the list from which `./dev test --quick` learns what to build (compat-tests/runs/quick.py).
+function(braid_list_test)
+  list(JOIN ARGN "\t" line)
+  set_property(GLOBAL APPEND_STRING PROPERTY braid_test_list "${line}\n")
+endfunction()
+
 # braid_test(name [OPTIMIZED] [MERGED] [FOLDERS folder ...] DEPS target ...): the x_test.cc of the folders as one GoogleTest program; each test is a ctest test.
 # Test code is compiled without optimisation, unless it is OPTIMIZED because its own loops dominate the run time.
 # MERGED tests share translation units across folders, unless headers are precompiled, so each file needs a namespace of its own.
@@ -98,7 +104,12 @@ function(braid_test name)
     add_executable(test_${id} EXCLUDE_FROM_ALL)
     target_link_libraries(test_${id} PRIVATE ${id}_tests)
     set_target_properties(test_${id} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
+    cmake_path(GET first PARENT_PATH sources)
+    braid_list_test(unit ${name} test_${id} $<TARGET_FILE:test_${id}> ${sources} ${CMAKE_CURRENT_BINARY_DIR} ${test_seconds_max})
   endforeach()
+  if(NOT parts)
+    braid_list_test(unit ${name} ${name} $<TARGET_FILE:${name}> ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_BINARY_DIR} ${test_seconds_max})
+  endif()
   if(NOT parts OR (ARG_MERGED AND NOT BRAID_PCH))
     braid_files(files *_test.cc ${ARG_FOLDERS})
     set(parts ${name}_objects)
@@ -110,17 +121,24 @@ function(braid_test name)
   gtest_discover_tests(${name} TEST_PREFIX "${name}." NO_PRETTY_VALUES PROPERTIES TIMEOUT ${test_seconds_max} DISCOVERY_TIMEOUT 60)
 endfunction()
 
-# braid_script_test(name [FULL] COMMAND ...): a ctest test that runs a command; exit code 77 means "not run" and is counted as skipped.
-# A FULL test is left to ./dev full.
+# braid_script_test(name [FULL] [NEEDS target ...] COMMAND ...): a ctest test that runs a command; exit code 77 means "not run" and is counted as skipped.
+# A FULL test is left to ./dev full. NEEDS lists the targets that the test uses although its command does not name them.
 function(braid_script_test name)
   if(NOT BRAID_TESTS)
     return()
   endif()
-  cmake_parse_arguments(ARG "FULL" "TIMEOUT;AFTER" "COMMAND" ${ARGN})
+  cmake_parse_arguments(ARG "FULL" "TIMEOUT;AFTER" "COMMAND;NEEDS" ${ARGN})
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT ${test_seconds_max})
   endif()
   add_test(NAME ${name} COMMAND ${ARG_COMMAND})
+  string(REGEX MATCHALL "TARGET_FILE:[^>]+" targets "${ARG_COMMAND}")
+  list(TRANSFORM targets REPLACE "TARGET_FILE:" "")
+  list(GET ARG_COMMAND 0 program)
+  if(TARGET ${program})
+    list(APPEND targets ${program})
+  endif()
+  braid_list_test(script ${name} ${targets} ${ARG_NEEDS})
   set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT ${ARG_TIMEOUT})
   if(ARG_FULL)
     set_tests_properties(${name} PROPERTIES LABELS full)

@@ -84,6 +84,17 @@ class Development(unittest.TestCase):
             self.assertIn(f"\nlisteners\tPLAINTEXT://127.0.0.1:{port}\t", printed)
             self.assertIn(f"\nlog.dir\t{directory}\t", printed)
 
+    def test_dev_test_installs_only_missing_packages_and_passes_its_arguments_on(self):
+        tools = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        states = "install ok installed cmake\ndeinstall ok config-files mold\ninstall ok installed git-man\ninstall ok installed curl"
+        for name, body in {"dpkg-query": f"echo '{states}'", "apt-cache": "", "id": "echo 0", "apt-get": 'echo "$@"', "python3": 'echo "$@"'}.items():
+            (tools / name).write_text(f"#!/bin/sh\n{body}\n")
+            (tools / name).chmod(0o755)
+        ended = subprocess.run([pathlib.Path(__file__).resolve().parents[2] / "dev", "test", "--quick", "a|b"], capture_output=True, text=True, check=True,
+                               env={"PATH": f"{tools}:/usr/bin:/bin"})
+        self.assertEqual(ended.stdout, "-B compat-tests/runs/test.py --quick a|b\n")
+        self.assertEqual({"cmake", "mold", "git", "curl"} & set(ended.stderr.splitlines()[-1].split()), {"mold", "git"})
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -3,13 +3,14 @@ find_program(BRAID_SYSTEM_PYTHON python3 HINTS /usr/bin REQUIRED)
 add_library(faulty_machine MODULE faulty_machine.cc)
 target_link_libraries(faulty_machine PRIVATE ${CMAKE_DL_LIBS})
 
-# braid_python_test(name script [DISCOVER] [SYSTEM_PYTHON] [FULL] [TIMEOUT seconds] [ENV NAME=value ...] [ARGS argument ...])
+# braid_python_test(name script [DISCOVER] [SYSTEM_PYTHON] [FULL] [TIMEOUT seconds] [ENV NAME=value ...] [ARGS argument ...] [NEEDS target ...])
 #   script         relative to the calling folder
 #   DISCOVER       script is a pattern of files for `unittest discover`
 #   SYSTEM_PYTHON  the test imports one of Debian's python3-* packages
 #   FULL           only ./dev full runs it
+#   NEEDS          the targets that it uses besides braid, faulty_machine and those that ENV names
 function(braid_python_test name script)
-  cmake_parse_arguments(ARG "DISCOVER;SYSTEM_PYTHON;FULL" "TIMEOUT" "ENV;ARGS" ${ARGN})
+  cmake_parse_arguments(ARG "DISCOVER;SYSTEM_PYTHON;FULL" "TIMEOUT" "ENV;ARGS;NEEDS" ${ARGN})
   set(python ${Python3_EXECUTABLE})
   if(ARG_SYSTEM_PYTHON)
     set(python ${BRAID_SYSTEM_PYTHON})
@@ -24,7 +25,7 @@ function(braid_python_test name script)
   if(CMAKE_BUILD_TYPE STREQUAL "Debug" AND CMAKE_CXX_FLAGS_DEBUG MATCHES "--coverage")
     list(APPEND ARG_ENV BRAID_COVERAGE=1)
   endif()
-  braid_script_test(${name} TIMEOUT ${ARG_TIMEOUT}
+  braid_script_test(${name} TIMEOUT ${ARG_TIMEOUT} NEEDS ${ARG_NEEDS}
     COMMAND ${CMAKE_COMMAND} -E env PYTHONPATH=${PROJECT_SOURCE_DIR}/compat-tests BRAID_PROGRAM=$<TARGET_FILE:braid> BRAID_SANITIZED=${BRAID_SANITIZE}
       BRAID_FAULTY_MACHINE=$<TARGET_FILE:faulty_machine> BRAID_CLIENTS_WORK=${PROJECT_BINARY_DIR}/clients ${ARG_ENV} ${python} -B ${run} ${ARG_ARGS})
   if(ARG_FULL)

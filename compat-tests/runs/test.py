@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What must pass before a change lands: `./dev test [PATTERN]`.
+"""What must pass before a change lands: `./dev test [PATTERN]`. quick.py describes `./dev test --quick PATTERN`.
 
 PATTERN is a regular expression. If it matches the start of stages' names, those stages run; otherwise the registered tests of any level that it matches.
 Without it, tests whose pass is still valid are not run again. BRAID_FUZZ_SECONDS is the time for each target of the stage `fuzz` (5).
@@ -11,6 +11,7 @@ import sys
 
 import builds
 import lint_jobs
+import quick
 import registered
 from fuzz import fuzz
 from jobs import Job
@@ -21,6 +22,7 @@ from runner import Runner
 WITHOUT_RELEASE_BUILD = [*(f"lint.{name}" for name in lint_jobs.LINTERS), "fuzz"]
 STAGES = ["ctest", "suite.franz-go", "suite.kafka-go", "suite.kafka-tools", "lint.clang", *WITHOUT_RELEASE_BUILD]
 EVERYDAY = "ctest|lint"
+QUICK = "--quick"
 
 
 def jobs_of(stage: str) -> list[Job]:
@@ -43,13 +45,16 @@ def run(pattern: re.Pattern[str], runner: Runner) -> list[Outcome]:
     return runner.outcomes() + (fuzz(os.environ.get("BRAID_FUZZ_SECONDS", "5")) if "fuzz" in stages else [])
 
 
-def main(patterns: list[str]) -> int:
+def main(arguments: list[str]) -> int:
+    is_quick, patterns = QUICK in arguments, [word for word in arguments if word != QUICK]
+    if is_quick and not (patterns and all(patterns)):
+        return close([Outcome(QUICK, failed=1, detail="a pattern is required, as in `./dev test --quick broker/net`")])
     text = "|".join(patterns) or EVERYDAY
     try:
         pattern = re.compile(text)
     except re.error as error:
         return close([Outcome(text, failed=1, detail=f"not a regular expression: {error}")])
-    return close(run(pattern, Runner(reuse=not patterns)))
+    return close(quick.run(pattern) if is_quick else run(pattern, Runner(reuse=not patterns)))
 
 
 if __name__ == "__main__":

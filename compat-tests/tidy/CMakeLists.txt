@@ -5,8 +5,8 @@ braid_script_test(tidy.style COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURC
 braid_script_test(tidy.schema_users COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/schema_users.py ${PROJECT_SOURCE_DIR})
 braid_script_test(tidy.links COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/links.py ${PROJECT_SOURCE_DIR})
 braid_script_test(tidy.pages COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/pages.py ${PROJECT_SOURCE_DIR})
-braid_script_test(tidy.test_names COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/test_names.py ${PROJECT_BINARY_DIR})
-braid_script_test(tidy.warnings COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/compiler_warnings.py ${PROJECT_BINARY_DIR})
+braid_script_test(tidy.test_names NEEDS all COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/test_names.py ${PROJECT_BINARY_DIR})
+braid_script_test(tidy.warnings NEEDS all COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/compiler_warnings.py ${PROJECT_BINARY_DIR})
 braid_script_test(tidy.tests_reuse_the_build COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/build_reuse.py ${PROJECT_SOURCE_DIR})
 braid_script_test(tidy.the_checks_find_what_is_planted
   COMMAND ${Python3_EXECUTABLE} -m unittest discover -s ${CMAKE_CURRENT_SOURCE_DIR} -p *_test.py)
