@@ -20,7 +20,6 @@ from harness import fetched
 from harness.group_calls import OFFSET_COMMIT, Answer, GroupClient
 from harness.http_pages import scrape
 from harness.server_process import wait_until
-from harness.servers import NodeProcess
 from harness.wire import frame, header, text
 
 Figures = dict[str, float]
@@ -127,20 +126,16 @@ class Site:
         return percentile_figures("", self._produce(librdkafka("single"), self.options.warm_up, self.options.seconds / 2).percentiles)
 
     def write_in_reused_file(self) -> Figures:
-        """Braid first gets bulk writes to topics that are deleted at once, until half of a reused file lies ahead on every broker."""
-        file_mib, brokers = reused_file_mib(self.options), list(self.target.brokers.values()) if self.is_braid else []
-
-        def log_ends() -> list[tuple[int, float]]:
-            return [log_end(broker, file_mib) for broker in brokers]
-
-        deadline = time.monotonic() + WAIT_SECONDS
-        while any(written_mib < file_mib / 2 for _, written_mib in log_ends()):
+        """A single Braid broker first gets bulk writes to topics that are deleted at once, until half of a reused file lies ahead."""
+        if not self.is_braid:
+            return self.write(franz_go())
+        file_mib, deadline = reused_file_mib(self.options), time.monotonic() + WAIT_SECONDS
+        while (before := log_end(self.target, file_mib)).written_mib_ahead < file_mib / 2:
             if time.monotonic() > deadline:
                 raise Failed(f"the log did not reach a reused file within {WAIT_SECONDS} s")
-            driver.bench(self.target, f"--no-verify --partitions 1 --replication-factor {len(brokers)}", WAIT_SECONDS, f"{file_mib // 3}MiB")
-        files = [start for start, _ in log_ends()]
+            driver.bench(self.target, "--no-verify --partitions 1", WAIT_SECONDS, f"{file_mib // 3}MiB")
         production = self._produce(franz_go(), self.options.warm_up, self.options.seconds)
-        if [start for start, _ in log_ends()] != files:
+        if log_end(self.target, file_mib).file_start != before.file_start:
             raise Failed("the log left the reused file during the measurement")
         return percentile_figures("", production.percentiles)
 
@@ -211,12 +206,17 @@ def reused_file_mib(options: argparse.Namespace) -> int:
     return max(REUSED_FILE_MIB_MIN, math.ceil(3 * options.site_rate * (options.warm_up + options.seconds) / 1024))
 
 
-def log_end(broker: NodeProcess, file_mib: int) -> tuple[int, float]:
-    """The first position of Braid's current log file, and how many MiB after the end of the log have been written before."""
-    position = int(scrape(broker).sum("braid_commitlog_synced_position"))
+@dataclasses.dataclass
+class LogEnd:
+    file_start: int  # the first position of the current log file
+    written_mib_ahead: float  # how much of that file, from the end of the log on, has been written before
+
+
+def log_end(braid: Deployment, file_mib: int) -> LogEnd:
+    position = int(braid.metric("braid_commitlog_synced_position"))
     offset = position % (file_mib * MIB)
-    path = broker.node.folder / f"data/shard-0/commitlog/{position - offset:020}"
+    path = braid.data / f"shard-0/commitlog/{position - offset:020}"
     if not path.exists():  # The log ends exactly where its next file will begin.
-        return position, 0
+        return LogEnd(position, 0)
     with path.open("rb") as file:
-        return position - offset, (os.lseek(file.fileno(), offset, os.SEEK_HOLE) - offset) / MIB
+        return LogEnd(position - offset, (os.lseek(file.fileno(), offset, os.SEEK_HOLE) - offset) / MIB)

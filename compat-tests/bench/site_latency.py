@@ -10,7 +10,7 @@
   async-commit  the same with asynchronous commits
   copier        the same, but it copies the records of each poll in a transaction
   neighbour     franz-go, while another program keeps writing a temporary file of 100 MiB on the same file system
-  reused        franz-go in a reused log file; the other cases run in a new one
+  reused        franz-go in a reused log file, only on one broker; the other cases run in a new one
   partitions    franz-go with --many-partitions
 
 It needs root and FUSE. A figure is bold if the client waits more than two disk latencies longer than on Kafka.
@@ -106,9 +106,10 @@ def columns_of(options: argparse.Namespace) -> dict[str, Column]:
     return columns if options.no_kafka else {**columns, KAFKA: Column(KAFKA, tuple(options.latencies))}
 
 
-def stages_of(chosen: list[str]) -> list[list[str]]:
-    """Each stage has its own rounds. The many partitions come last, because Kafka keeps them."""
-    names = [name for name in CASES if name in chosen]
+def stages_of(chosen: list[str], brokers: int) -> list[list[str]]:
+    """Each stage has its own rounds. The many partitions come last, because Kafka keeps them.
+    The brokers of a cluster are rarely all in reused files at the same time, so that case needs a single broker."""
+    names = [name for name in CASES if name in chosen and (name != "reused" or brokers == 1)]
     return [stage for stage in ([name for name in names if not CASES[name].is_alone], *([name] for name in names if CASES[name].is_alone)) if stage]
 
 
@@ -178,11 +179,14 @@ def measure(run: Run) -> None:
     if not options.no_kafka:
         run.results.note(f"Kafka does not fsync. Its figures come from volumes with {fastest:g} ms in every table.")
     for brokers in options.brokers:
+        if not (stages := stages_of(options.cases, brokers)):
+            run.results.note("The case reused runs only with --brokers 1.")
+            continue
         with run.attempt(f"the site with --brokers {brokers}"):
             kafka = None
             if not options.no_kafka:
                 progress("starting Kafka")
                 kafka = run.lab.deploy(method.TunedKafka(), cluster_events.KAFKA_SETTINGS, brokers, volumes=volumes(fastest))
-            for stage in stages_of(options.cases):
+            for stage in stages:
                 Comparison(run, brokers, kafka).measure(stage)
         run.lab.end_run()
