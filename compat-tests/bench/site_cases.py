@@ -16,6 +16,7 @@ from collections.abc import Callable, Sequence
 from bench import cluster_events, driver
 from bench.deployment import Deployment
 from bench.processes import MIB, WAIT_SECONDS, Child, Failed
+from bench.results import progress
 from harness import fetched
 from harness.group_calls import OFFSET_COMMIT, Answer, GroupClient
 from harness.http_pages import scrape
@@ -130,14 +131,15 @@ class Site:
         if not self.is_braid:
             return self.write(franz_go())
         file_mib, deadline = reused_file_mib(self.options), time.monotonic() + WAIT_SECONDS
-        while (before := log_end(self.target, file_mib)).written_mib_ahead < file_mib / 2:
-            if time.monotonic() > deadline:
-                raise Failed(f"the log did not reach a reused file within {WAIT_SECONDS} s")
-            driver.bench(self.target, "--no-verify --partitions 1", WAIT_SECONDS, f"{file_mib // 3}MiB")
-        production = self._produce(franz_go(), self.options.warm_up, self.options.seconds)
-        if log_end(self.target, file_mib).file_start != before.file_start:
-            raise Failed("the log left the reused file during the measurement")
-        return percentile_figures("", production.percentiles)
+        while time.monotonic() < deadline:
+            if (before := log_end(self.target, file_mib)).written_mib_ahead < file_mib / 2:
+                driver.bench(self.target, "--no-verify --partitions 1", WAIT_SECONDS, f"{file_mib // 3}MiB")
+                continue
+            production = self._produce(franz_go(), self.options.warm_up, self.options.seconds)
+            if log_end(self.target, file_mib).file_start == before.file_start:
+                return percentile_figures("", production.percentiles)
+            progress("  repeating the measurement, because the broker rolled its log to free the deleted topics")
+        raise Failed(f"the log did not stay in a reused file within {WAIT_SECONDS} s")
 
     def write_beside_temporary_file(self) -> Figures:
         """The runner is the other program. It writes, keeps and deletes one file after another on each volume, and never syncs them."""
