@@ -1,34 +1,51 @@
-// Fetch, key 1, versions 4-18: records of many partitions, now or when there are some.
+// Fetch, key 1, versions 4-18: returns the records of many partitions, and waits for records if there are too few.
 //
-// - Answered at once when there is enough (min_bytes), when any partition has an error or another history than the
-//   client, or when the client does not want to wait; else when enough became readable, or max_wait_ms has passed.
-//   Bytes are counted up to the high watermark; a partition that has more than its limit counts with that limit. A
-//   full response is never delayed.
-// - Whole batches only, the first of them the one that holds the offset. The first batch of the first partition that
-//   has any comes whatever the limits; apart from it max_bytes, the partition's bytes and fetch.max.bytes hold
-//   (KIP-74).
-// - "Nothing" is an empty field, never null. Beside an error high watermark and log start are -1.
-// - A client whose last record is not of our history is told where that parts from its own, and no error (KIP-595).
-// - One that knows an older leader epoch: FENCED_LEADER_EPOCH, from 16 on with the leader and its address (KIP-951).
-// - From 11 on an in-sync follower serves consumers, and the leader names one in the consumer's rack (KIP-392).
-//   Whatever a follower cannot serve gets NOT_LEADER_OR_FOLLOWER, so only a leader makes a consumer reset its offset.
-// - A leader whose lease may have expired gives that error too, for an offset beyond its high watermark.
-// - Sessions (KIP-227): (0, 0) asks for one and gets one if there is a place; (id, n) goes on with the n-th request and
-//   names only what changes, and the answer holds only partitions with records, an error, or other offsets than told
-//   before; (id, 0) begins anew; (id, -1) ends it. What was answered comes last next time, so that nobody starves.
-// - A replica's fetch is served like a consumer's.
-// - read_committed ends at the last stable offset, and lists the aborted transactions that overlap the returned
-// batches.
-// - 5 log start, 7 sessions, 9 leader epochs, 12 the epoch of the last record, 13 topic ids in place of names. Below 6
-//   a storage error is shown as "not the leader".
+// When the broker responds:
+// - It responds at once if min_bytes are available, if the response is full, or if a partition has an error, a
+//   diverging epoch or a preferred read replica. Otherwise it waits until one of these holds or max_wait_ms has passed.
+// - Bytes count towards min_bytes up to the high watermark. A partition that has more than partition_max_bytes counts
+//   with that limit.
+// - A client that has exceeded its quota gets an empty response with a throttle time, and no new session.
+//
+// What a response contains:
+// - It contains whole batches only, beginning with the batch that holds the fetch offset. max_bytes,
+//   partition_max_bytes and fetch.max.bytes apply, except to the first batch of the first non-empty partition (KIP-74).
+// - With read_committed, it ends at the last stable offset and lists the aborted transactions that overlap its batches.
+// - The records field is never null. A partition with an error has a high watermark and a log start offset of -1.
+// - If the client's last fetched epoch and offset are not in this log, it has the diverging epoch and no error
+//   (KIP-595).
+//
+// Which broker serves a partition:
+// - An older leader epoch in the request gives FENCED_LEADER_EPOCH.
+// - An in-sync follower serves consumers, and the leader refers a consumer to one in its rack (KIP-392). A follower
+//   returns NOT_LEADER_OR_FOLLOWER for whatever it cannot serve, so only the leader makes a consumer reset its offset.
+// - A leader whose lease may have expired also returns that error for an offset beyond its high watermark.
+// - A replica's request is served like a consumer's, but only by the leader.
+//
+// Fetch sessions (KIP-227), by session id and epoch:
+// - (0, 0) creates a session if the cache has a slot, (id, 0) replaces that session, and (id, -1) closes it.
+// - (id, n) is the n-th incremental request, which lists only the partitions that the client has changed. Its response
+//   lists only those with records, an error, or a new high watermark or log start offset.
+// - Partitions that returned records move to the end of the session, so that none starves.
+//
+// Version 5 adds the log start offset, 6 KAFKA_STORAGE_ERROR (older clients get NOT_LEADER_OR_FOLLOWER), 7 sessions,
+// 9 the leader epoch, 11 fetching from followers, 12 the last fetched epoch, 13 topic ids in place of names, and 16 the
+// current leader and its address in an error (KIP-951).
+//
+// This file decodes the request and opens its FetchContext. FetchRun serves it from there.
 #include "broker/api/handlers.h"
 
 #include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
 #include <memory>
-#include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
+#include "broker/api/data/fetch_context.h"
+#include "broker/api/data/fetch_params.h"
 #include "broker/api/data/fetch_run.h"
 #include "broker/api/node.h"
 #include "broker/runtime/client_scheduler.h"
@@ -43,18 +60,12 @@ using protocol::ErrorCode;
 using protocol::FetchRequest;
 using protocol::FetchResponse;
 
-constexpr std::int16_t kSessionsFrom = 7;
-constexpr std::int16_t kTopicIdsFrom = 13;
-constexpr std::int32_t kNoSession = 0;
-constexpr std::int32_t kFirstEpoch = 0;
-constexpr std::int32_t kLastEpoch = -1;
 constexpr std::int8_t kReadCommitted = 1;
-
-/// A session copies a topic's name for each partition. Names that no topic can have may take only so much.
 constexpr std::size_t kLongestTopicNameBytes = 249;
 constexpr std::size_t kInvalidNameBytesMax = std::size_t{1} << 20;
 
-protocol::Result<void> check_names(const FetchRequest& request) {
+/// A session copies a topic's name for each partition, so the bytes of names that are too long to be valid are bounded.
+protocol::Result<void> check_topic_name_bytes(const FetchRequest& request) {
   std::size_t bytes = 0;
   const auto add = [&](const auto& topics) {
     for (const auto& topic : topics)
@@ -66,102 +77,50 @@ protocol::Result<void> check_names(const FetchRequest& request) {
   return protocol::ok();
 }
 
-FetchKey key_of(const FetchRequest::FetchTopic& topic, std::int32_t partition) {
-  return {topic.topic_id, std::string(topic.topic), partition};
+FetchParams make_fetch_params(const Node& node, const FetchRequest& request, const FetchClient& client,
+                              const ClientFacts& facts) {
+  const std::int64_t max_bytes = client.quota.limit_to_window(
+      std::clamp<std::int64_t>(request.max_bytes, 0, node.config.integer("fetch.max.bytes")));
+  return {
+      .version = client.head.version,
+      .max_wait = std::chrono::milliseconds(request.max_wait_ms),
+      .min_bytes = static_cast<std::size_t>(std::clamp<std::int64_t>(request.min_bytes, 0, max_bytes)),
+      .max_bytes = static_cast<std::size_t>(max_bytes),
+      .isolation = request.isolation_level == kReadCommitted ? Isolation::kReadCommitted : Isolation::kReadUncommitted,
+      .is_from_replica = request.replica_id.value >= 0 || request.replica_state.replica_id.value >= 0,
+      .rack = std::string(request.rack_id),
+      .listener = node.facts.address_for(facts.listener).listener,
+      .permissions = facts.permissions,
+      .connection_loop = client.promise.loop()};
 }
 
-/// A full fetch forgets nothing: it begins with what it names.
-void take_partitions(const FetchRequest& request, bool complete, FetchSession& session) {
-  for (const FetchRequest::FetchTopic& topic : request.topics) {
-    for (const FetchRequest::FetchPartition& asked : topic.partitions) {
-      session.ask(key_of(topic, asked.partition), {storage::Offset{asked.fetch_offset}, asked.partition_max_bytes,
-                                                   asked.current_leader_epoch, asked.last_fetched_epoch});
-    }
-  }
-  if (complete) return;
-  for (const FetchRequest::ForgottenTopic& topic : request.forgotten_topics_data) {
-    for (const std::int32_t partition : topic.partitions)
-      session.forget({topic.topic_id, std::string(topic.topic), partition});
-  }
-}
-
-/// The session that a request is about, and how much of it the answer must hold.
-struct ChosenSession {
-  ErrorCode error = ErrorCode::kNone;
-  std::shared_ptr<FetchSession> session;
-  bool complete = true;
-};
-
-ChosenSession without_session(bool by_id) {
-  return {ErrorCode::kNone,
-          std::allocate_shared<FetchSession>(protocol::RecyclingAllocator<FetchSession>(), kNoSession, by_id), true};
-}
-
-ChosenSession go_on(const FetchRequest& request, std::shared_ptr<FetchSession> session, bool by_id) {
-  if (session == nullptr) return {ErrorCode::kFetchSessionIdNotFound, nullptr, true};
-  if (session->busy || session->next_epoch() != request.session_epoch)
-    return {ErrorCode::kInvalidFetchSessionEpoch, nullptr, true};
-  if (session->by_id() != by_id) return {ErrorCode::kFetchSessionTopicIdError, nullptr, true};
-  session->count_epoch();
-  return {ErrorCode::kNone, std::move(session), false};
-}
-
-ChosenSession choose_session(const FetchRequest& request, const FetchClient& client, FetchSessions& sessions,
-                             protocol::Instant now) {
-  const std::int16_t version = client.head.version;
-  const bool by_id = version >= kTopicIdsFrom;
-  if (version < kSessionsFrom) return without_session(by_id);
-  auto existing = sessions.find(request.session_id);
-  if (existing != nullptr && existing->principal != client.facts.principal) existing = nullptr;
-  if (request.session_epoch != kFirstEpoch && request.session_epoch != kLastEpoch)
-    return go_on(request, std::move(existing), by_id);
-  if (existing != nullptr) sessions.remove(request.session_id);
-  if (request.session_epoch == kLastEpoch) return without_session(by_id);
-  auto session = sessions.create(client.facts.principal, by_id, now);
-  if (session == nullptr) return without_session(by_id);
-  return {ErrorCode::kNone, std::move(session), true};
-}
-
-FetchLimits limits_of(const FetchRequest& request, const Config& config, const QuotaMeter& quota) {
-  FetchLimits limits;
-  limits.wait_ms_max = request.max_wait_ms;
-  limits.bytes_max = std::clamp<std::int64_t>(request.max_bytes, 0, config.integer("fetch.max.bytes"));
-  limits.bytes_max = quota.limit_to_window(limits.bytes_max);
-  limits.bytes_min = std::min<std::int64_t>(request.min_bytes, limits.bytes_max);
-  if (request.isolation_level == kReadCommitted) limits.isolation = Isolation::kReadCommitted;
-  return limits;
-}
-
-/// A client that is over its quota gets no records and no new session. An existing session keeps its changes.
-Reply throttled_response(FetchSessions& sessions, const ReplyHead& head, const ChosenSession& chosen,
-                         std::int32_t delay_ms) {
-  if (chosen.complete) sessions.remove(chosen.session->id());
-  Reply reply = make_reply(head, FetchResponse{.throttle_time_ms = delay_ms,
-                                               .session_id = chosen.complete ? kNoSession : chosen.session->id()});
-  reply.throttle_ms = delay_ms;
+/// A session that the request has created is closed again. An existing session keeps the request's changes.
+Reply throttle_fetch(FetchSessions& sessions, const ReplyHead& head, const FetchContext& context,
+                     std::int32_t throttle_ms) {
+  if (context.is_full) sessions.remove(context.session->id());
+  Reply reply = make_reply(
+      head, FetchResponse{.throttle_time_ms = throttle_ms, .session_id = context.is_full ? 0 : context.session->id()});
+  reply.throttle_ms = throttle_ms;
   return reply;
 }
 
-/// On the lane; keeps nothing of the request.
-void fetch(Node& node, FetchClient client, const FetchRequest& request) {
-  const protocol::Instant now = node.clock.now();
-  client.rack = request.rack_id;
-  client.is_replica = request.replica_id.value >= 0 || request.replica_state.replica_id.value >= 0;
-  ChosenSession chosen = choose_session(request, client, node.fetch_sessions, now);
-  if (chosen.error != ErrorCode::kNone) {
-    FetchResponse response;
-    response.error_code = chosen.error;
-    client.promise.complete(make_reply(client.head, response));
-    return;
-  }
-  chosen.session->used_at = now;
-  take_partitions(request, chosen.complete, *chosen.session);
-  if (const std::int32_t delay_ms = client.quota.delay_ms(); delay_ms > 0)
-    return client.promise.complete(throttled_response(node.fetch_sessions, client.head, chosen, delay_ms));
-  const FetchLimits limits = limits_of(request, node.config, client.quota);
-  std::allocate_shared<FetchRun>(protocol::RecyclingAllocator<FetchRun>(), node, std::move(client),
-                                 std::move(chosen.session), chosen.complete, limits)
-      ->start();
+/// Runs on the lane. The arguments need to live only until it returns.
+void start_fetch(Node& node, const FetchRequest& request, const ReplyHead& head, ReplyPromise promise,
+                 const ClientFacts& facts, std::string_view client_id) {
+  FetchContext context =
+      open_fetch_context(node.fetch_sessions, request, head.version, facts.principal, node.clock.now());
+  if (context.error != ErrorCode::kNone)
+    return promise.complete(make_reply(head, FetchResponse{.error_code = context.error}));
+
+  QuotaMeter quota(node, QuotaKind::kFetch, facts, client_id);
+  if (const std::int32_t throttle_ms = quota.delay_ms(); throttle_ms > 0)
+    return promise.complete(throttle_fetch(node.fetch_sessions, head, context, throttle_ms));
+
+  FetchClient client{head, std::move(promise), std::move(quota)};
+  FetchParams params = make_fetch_params(node, request, client, facts);
+  const auto run = std::allocate_shared<FetchRun>(protocol::RecyclingAllocator<FetchRun>(), node, std::move(client),
+                                                  std::move(params), std::move(context));
+  run->start();
 }
 
 }  // namespace
@@ -172,21 +131,15 @@ protocol::Result<Answer> answer_fetch(RequestContext& context) {
     FetchRequest request;
     protocol::Reader in(context.body);
     TRY_DO(protocol::decode(in, context.version(), context.arena, request));
-    TRY_DO(check_names(request));
-    fetch(node,
-          {context.head, context.promise(), node.facts.address_for(context.client.listener), context.client,
-           QuotaMeter(node, QuotaKind::kFetch, context.client, context.client_id)},
-          request);
+    TRY_DO(check_topic_name_bytes(request));
+    start_fetch(node, request, context.head, context.promise(), context.client, context.client_id);
     return Answer(Later{});
   }
+  // The frame does not outlive this call, so a request from another loop is copied for the lane.
   TRY(std::shared_ptr<KeptRequest<FetchRequest>> kept, keep<FetchRequest>(context));
-  TRY_DO(check_names(kept->message));
+  TRY_DO(check_topic_name_bytes(kept->message));
   post_for_client(node.lane.loop(), [&node, kept] {
-    const AdvertisedAddress& address = node.facts.address_for(kept->client.listener);
-    fetch(node,
-          {kept->head, std::move(kept->promise), address, kept->client,
-           QuotaMeter(node, QuotaKind::kFetch, kept->client, kept->client_id)},
-          kept->message);
+    start_fetch(node, kept->message, kept->head, std::move(kept->promise), kept->client, kept->client_id);
   });
   return Answer(Later{});
 }

@@ -1,0 +1,190 @@
+#include "broker/api/data/fetch_pass.h"
+
+#include <algorithm>
+#include <cstdint>
+
+#include "broker/api/data/fetch_memory.h"
+#include "broker/api/data/fetch_validator.h"
+#include "broker/api/error_map.h"
+#include "broker/indexing/view_read.h"
+#include "broker/partition/limits.h"
+#include "broker/runtime/wake.h"
+#include "protocol/base/check.h"
+
+namespace braid::broker {
+
+FetchPass::FetchPass(Node& node, const FetchParams& params, const FetchContext& context)
+    : node_(node),
+      params_(params),
+      session_(*context.session),
+      is_full_fetch_(context.is_full),
+      scheduler_(ClientScheduler::of(node.lane.loop())),
+      account_(WorkScope::current_account()),
+      reader_(node.registry) {
+  reader_.allow_mappings(node.mapped_reads);
+  if (params.connection_loop != nullptr) reader_.copy_on(*params.connection_loop);
+}
+
+void FetchPass::plan(ByteShare granted) {
+  protocol::check(results_.empty(), "the previous pass of a fetch has ended");
+  memory_ = std::move(granted);
+  const FetchValidator validator(node_, params_, session_);
+  for (FetchedPartition& entry : session_.news()) plan_read(results_.emplace_back(validator.validate(entry)));
+
+  changes_ = {};
+  session_.on_news = [this](std::size_t appended_bytes) {
+    changes_.appended_bytes += appended_bytes;
+    if (appended_bytes == 0) changes_.has_other = true;
+  };
+}
+
+void FetchPass::plan_read(FetchResult& result) {
+  if (result.is_urgent() || result.has_more) return;
+  const storage::ReadRequest request = read_request(result);
+  if (request.from >= request.end) return;
+  Partition& partition = *result.entry->partition();
+  result.has_more = true;
+  result.read_index = reader_.add(partition, request, params_.isolation);
+  if (const auto& settings = result.entry->view_settings)
+    reader_.filter(*result.read_index, view_read(node_.indexer, *settings->view, partition, params_.isolation));
+}
+
+/// Returns the read that follows the records which the result already has.
+storage::ReadRequest FetchPass::read_request(const FetchResult& result) const {
+  return {result.next_offset(), visible_end(*result.entry->partition(), params_.isolation),
+          static_cast<std::size_t>(std::max(0, result.entry->position.bytes_max))};
+}
+
+RemoteTurns FetchPass::overdue_remote_reads() const {
+  RemoteTurns turns(node_.registry);
+  for (const FetchResult& result : results_)
+    if (result.read_index) turns.consider(*result.entry->partition(), read_request(result));
+  return turns;
+}
+
+boost::asio::awaitable<void> FetchPass::read() {
+  Wake done(node_.lane.loop());
+  read([&done] { done.now(); });
+  co_await done.wait();
+}
+
+bool FetchPass::reserve_memory() {
+  std::size_t wanted = std::min(params_.max_bytes, reader_.requested_bytes());
+  // Smaller responses are faster, but without a session each further request would list all partitions again.
+  if (session_.id() != 0) wanted = reader_.shrink(wanted, static_cast<std::int64_t>(params_.min_bytes));
+  const bool has_memory = take_fetch_memory(node_.fetch_bytes, wanted, memory_);
+  reserved_bytes_ = memory_.bytes();
+  return has_memory;
+}
+
+std::size_t FetchPass::read_limit() const { return std::min(reserved_bytes_, params_.max_bytes); }
+
+void FetchPass::collect_outcomes() {
+  for (FetchResult& result : results_) {
+    if (!result.read_index) continue;
+    VisibleReader::Outcome& outcome = reader_.outcome(*result.read_index);
+    result.error = to_kafka(outcome.error);
+    result.batches = std::move(outcome.batches);
+    result.has_more = outcome.has_more;
+    result.is_stale = outcome.stale;
+    for (const storage::AbortedTransaction& aborted : outcome.aborted)
+      result.aborted_transactions.push_back({protocol::ProducerId{aborted.producer_id}, aborted.first.value});
+  }
+  memory_.become(reader_.memory_bytes());
+}
+
+bool FetchPass::is_satisfied() const {
+  const bool has_enough = reader_.must_respond() || reader_.available_bytes() >= params_.min_bytes;
+  return (has_enough && !lacks_memory_) || session_.empty() || std::ranges::any_of(results_, &FetchResult::is_urgent);
+}
+
+std::size_t FetchPass::missing_bytes() const {
+  if (changes_.has_other || std::ranges::any_of(results_, &FetchResult::is_stale)) return 0;
+  // A wait for remote records may outlast max_wait_ms, but only until the first local record arrives.
+  const bool wants_any = awaits_remote() || reader_.available_bytes() >= params_.min_bytes;
+  const std::size_t wanted = wants_any ? 1 : params_.min_bytes - reader_.available_bytes();
+  return wanted - std::min(wanted, changes_.appended_bytes);
+}
+
+void FetchPass::commit(Reply& reply) {
+  session_.on_news = nullptr;
+  for (const FetchResult& result : results_) {
+    update_metrics(result);
+    update_session(result);
+  }
+  if (reader_.mapped_bytes() >= kFetchPrefetchAfterBytes && reply.throttle_ms == 0) prefetch_next_response();
+  attach_batches(node_, reply, results_);
+  reply.share = std::move(memory_);
+  results_.clear();
+}
+
+void FetchPass::discard() {
+  session_.on_news = nullptr;
+  // Later passes skip the partitions on which the client is up to date, so thousands of idle ones cost nothing.
+  for (const FetchResult& result : results_)
+    if (!is_full_fetch_ && !result.has_update()) update_session(result);
+  results_.clear();
+  reader_.clear();
+  memory_.reset();
+}
+
+/// Returns whether the partition has changed since it was validated.
+bool FetchPass::is_outdated(const FetchResult& result) const {
+  if (changes_.appended_bytes == 0 && !changes_.has_other) return false;
+  const Partition* const partition = result.entry->partition();
+  return partition == nullptr || !partition->is_leader() ||
+         partition->high_watermark().value != result.high_watermark ||
+         partition->log_start().value != result.log_start_offset;
+}
+
+void FetchPass::update_session(const FetchResult& result) {
+  FetchedPartition& entry = *result.entry;
+  entry.told_high_watermark = result.high_watermark;
+  entry.told_start = result.log_start_offset;
+  if (result.has_records() || result.is_urgent()) {
+    session_.to_the_end(entry);  // The other partitions come first in the next response, so that none starves.
+  } else if (!result.has_more && !result.is_stale && !is_outdated(result)) {
+    session_.no_news(entry);
+  }
+}
+
+void FetchPass::update_metrics(const FetchResult& result) const {
+  const auto add_to = [&](TopicCounters& counters) {
+    ++counters.fetch_requests;
+    counters.bytes_out += result.batches.bytes();
+    if (result.error != protocol::ErrorCode::kNone) ++counters.failed_fetch_requests;
+  };
+  add_to(node_.registry.counters());
+  if (Partition* const partition = result.entry->partition()) add_to(partition->counters());
+}
+
+// Without a session, no fetch adopts the prefetched batches, but the next one finds them loaded and verified.
+void FetchPass::prefetch_next_response() {
+  const auto is_lagging = [](const FetchResult& result) {
+    const Partition* const partition = result.entry->partition();
+    return result.read_index && result.has_more && !result.is_urgent() && !result.entry->view_settings &&
+           partition != nullptr && can_prefetch(*partition, result.next_offset());
+  };
+  // A quarter of the fetch memory is left for records that clients have asked for.
+  ByteBudget& budget = node_.fetch_bytes;
+  const std::size_t bytes = read_limit();
+  const bool has_memory = budget.used_bytes() + bytes <= budget.limit_bytes() - budget.limit_bytes() / 4;
+  if (!has_memory || std::ranges::none_of(results_, is_lagging) || !budget.try_take(bytes)) return;
+
+  const auto prefetch = std::make_shared<FetchPrefetch>(node_.registry, node_.mapped_reads, ByteShare(budget, bytes));
+  VisibleReader& reader = prefetch->reader();
+  // The reads are in the order that update_session() has given the partitions. The fetch that adopts the batches lists
+  // their aborted transactions itself.
+  for (const bool was_served : {false, true}) {
+    for (const FetchResult& result : results_)
+      if (is_lagging(result) && result.has_records() == was_served)
+        reader.add(*result.entry->partition(), read_request(result), Isolation::kReadUncommitted);
+  }
+  if (session_.id() != 0) {
+    reader.shrink(std::min(params_.max_bytes, reader.requested_bytes()), static_cast<std::int64_t>(params_.min_bytes));
+    session_.prefetch = prefetch;
+  }
+  prefetch->start();
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,48 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "broker/partition/read/fetch_session.h"
+#include "broker/partition/read/fetched_batches.h"
+#include "protocol/messages/01_fetch.h"
+
+namespace braid::broker {
+
+/// What one pass of a fetch has found for one partition.
+struct FetchResult {
+  FetchedPartition* entry = nullptr;  // the partition's entry in the fetch session
+
+  // The response is encoded from these.
+  protocol::ErrorCode error = protocol::ErrorCode::kNone;
+  std::int64_t high_watermark = -1;
+  std::int64_t last_stable_offset = -1;
+  std::int64_t log_start_offset = -1;
+  protocol::FetchResponseEpochEndOffset diverging_epoch = {};
+  std::int32_t preferred_read_replica = -1;
+  std::vector<protocol::FetchResponseAbortedTransaction> aborted_transactions = {};
+  FetchedBatches batches = {};
+
+  // These describe the read.
+  std::optional<std::size_t> read_index = std::nullopt;  // in the pass's VisibleReader; unset if nothing is read
+  bool has_more = false;                                 // readable records are not in `batches`
+  bool is_stale = false;                                 // the log changed during the read, which must be repeated
+
+  bool has_records() const { return batches.bytes() > 0; }
+  bool has_diverged() const { return diverging_epoch.epoch >= 0; }
+  /// Whether the client must act on this result, so that the response may not be delayed.
+  bool is_urgent() const {
+    return error != protocol::ErrorCode::kNone || has_diverged() || preferred_read_replica >= 0;
+  }
+  /// Whether an incremental response must list the partition.
+  bool has_update() const {
+    return has_records() || is_urgent() || high_watermark != entry->told_high_watermark ||
+           log_start_offset != entry->told_start;
+  }
+  /// The offset that the client is expected to fetch next.
+  storage::Offset next_offset() const { return has_records() ? batches.end : entry->position.from; }
+};
+
+}  // namespace braid::broker
