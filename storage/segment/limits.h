@@ -21,4 +21,8 @@ inline constexpr std::size_t kSegmentScanWindowBytes = std::size_t{256} << 10;
 /// A mapping extends beyond the end of its segment by this fraction of its size, so that it can serve later appends.
 inline constexpr std::size_t kSegmentBytesPerGrowthByte = 8;
 
+/// A mapped read has the CPU load the bytes that are this far ahead of a batch of at most this size. For larger
+/// batches, that costs more than it saves.
+inline constexpr std::size_t kSegmentCpuPrefetchBytes = 4096;
+
 }  // namespace braid::storage

@@ -25,6 +25,15 @@ std::size_t verified_bytes(MappedFile& file, std::uint64_t key, ByteView range) 
   return known.empty() || !file.find_missing({&known, 1}).empty() ? 0 : known.size();
 }
 
+/// Called for each batch of a walk, it keeps the CPU cache filled ahead of small batches. Otherwise each header would
+/// be a cache miss, because its address is known only from the header before it. It never faults.
+void prefetch_ahead_of_batch(ByteView rest, std::size_t batch_bytes) {
+  constexpr std::size_t kCacheLineBytes = 64;
+  if (batch_bytes > kSegmentCpuPrefetchBytes) return;
+  const std::size_t end = std::min(rest.size(), kSegmentCpuPrefetchBytes + batch_bytes);
+  for (std::size_t at = kSegmentCpuPrefetchBytes; at < end; at += kCacheLineBytes) __builtin_prefetch(rest.data() + at);
+}
+
 }  // namespace
 
 std::optional<SegmentRead> Segment::read_mapped(const ReadRequest& request, MappingCache& mappings, ReadBatches& out) {
@@ -62,6 +71,7 @@ std::optional<SegmentRead> Segment::read_mapped(const ReadRequest& request, Mapp
       if (batch && (batch->bytes > std::ssize(rest) || batch->base >= request.end)) batch.reset();
       if (!batch) return;
       const ByteView bytes = rest.first(static_cast<std::size_t>(batch->bytes));
+      prefetch_ahead_of_batch(rest, bytes.size());
       is_intact = follows(state, at.offset, *batch) && (range.size() - rest.size() + bytes.size() <= trusted_bytes ||
                                                         protocol::RecordBatch(bytes).crc_matches());
     });
