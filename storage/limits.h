@@ -76,16 +76,6 @@ inline constexpr std::size_t kZerosBytes = std::size_t{64} << 10;
 /// the disk's last 16 MiB can still be had in pieces of kPreparedPieceBytes.
 inline constexpr std::int64_t kAllocatedPieceBytesMax = std::int64_t{16} << 20;
 
-/// Zeros of one chore: some 4 ms, so that it delays no other for long.
-inline constexpr std::int64_t kZeroedPieceBytesMax = std::int64_t{4} << 20;
-
-/// Zeroed blocks make an fsync about 100 us faster, and zeroing takes the disk 4 us per KiB. So it pays only while the
-/// average group commit, seen over some milliseconds, is at most this large. Such a log grows slowly and needs few
-/// blocks ahead.
-inline constexpr std::int64_t kZeroedGroupBytesMax = std::int64_t{8} << 10;
-inline constexpr std::int64_t kZeroedAheadBytesMax = std::int64_t{8} << 20;
-inline constexpr std::int64_t kGrowthWindowMs = 50;
-
 /// Blocks prepared ahead of the log's end: as many as were lately appended, within these. A quiet broker stays small,
 /// and a busy one writes for some 30 ms while the next are prepared.
 inline constexpr std::int64_t kPreparedBytesMin = std::int64_t{2} << 20;
@@ -94,9 +84,9 @@ inline constexpr std::int64_t kPreparedBytesMax = std::int64_t{64} << 20;
 /// A slab of the tail: large enough that the chain's mutex is rare, small enough that a quiet broker stays small.
 inline constexpr std::int64_t kSlabBytes = std::int64_t{1} << 20;
 
-/// Freed log files that wait to be the log's next: one is more than is prepared ahead, and the file after it is freed
-/// before it is needed where as much is deleted as is written.
-inline constexpr std::size_t kPooledFilesMax = 1;
+/// Freed log files that are kept for reuse. Retention frees them in bursts: at 25 MiB/s, this many of 1 GiB are written
+/// between two of its checks.
+inline constexpr std::size_t kPooledFilesMax = 8;
 
 /// What a scan of the log reads at once, at first and when it goes on: long enough to run at the disk's bandwidth
 /// though nothing is read ahead, and a look at the last block takes no more than it needs.

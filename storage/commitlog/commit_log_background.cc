@@ -111,7 +111,7 @@ std::int64_t CommitLogBackground::log_bytes() const {
 std::unique_ptr<Chore> CommitLogBackground::next_chore(Instant now) {
   if (running_chore_ != nullptr || shard_.progress.failed()) return nullptr;
   now_ = now;
-  blocks_.watch_growth(now);
+  blocks_.observe(now);
   mark_idle(now);
   dead_files_.step(checkpoints_.freed_may_go());
   queue_formats_.step();
@@ -184,7 +184,7 @@ bool CommitLogBackground::allocates_concurrently() const {
 std::unique_ptr<Chore> CommitLogBackground::next_allocation(Instant now) {
   now_ = now;
   if (shard_.progress.failed() || !allocates_concurrently() || queue_write_out_.is_overloaded()) return nullptr;
-  blocks_.watch_growth(now);
+  blocks_.observe(now);
   return allocation_chore();
 }
 

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -174,6 +175,43 @@ TEST_F(StoreFreeing, MakesBlocksThatRunShortBeforeTheNextFileGoes) {
   std::size_t later = 0;
   while (const std::optional<std::size_t> gone = step()) later += *gone;
   EXPECT_GE(later, 3U) << "there were some left";
+}
+
+/// Twenty files are freed at once, while as many stay live.
+class StorePool : public testing::Test {
+ protected:
+  StorePool() {
+    for (const PartitionId partition : {expiring_, kept_})
+      for (int i = 0; i < 260; ++i) store_.append(partition, 10'000);
+    store_.settle();
+  }
+  void expire(PartitionId partition) {
+    store_.trim(partition, store_.store().view(partition).end);
+    store_.settle();
+  }
+  std::int64_t pooled_files() { return std::ranges::count_if(names_of(store_.files()), is_pooled_file); }
+  void leave_free(std::uint64_t bytes) {
+    const DiskSpace space = *store_.files().space();
+    store_.files().set_capacity(space.total_bytes - space.available_bytes + bytes);
+  }
+
+  TestStore store_;
+  PartitionId expiring_ = store_.create("expiring");
+  PartitionId kept_ = store_.create("kept");
+};
+
+TEST_F(StorePool, GrowsAndShrinksWithTheLiveFiles) {
+  expire(expiring_);
+  EXPECT_EQ(pooled_files(), 3);
+  expire(kept_);
+  EXPECT_EQ(pooled_files(), 1);
+}
+
+TEST_F(StorePool, HasOneFileOnANearlyFullDisk) {
+  leave_free(256 * 1024);
+  store_.trim(expiring_, Offset{100});
+  store_.settle();
+  EXPECT_EQ(pooled_files(), 1);
 }
 
 }  // namespace

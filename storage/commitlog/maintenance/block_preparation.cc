@@ -36,11 +36,8 @@ Result<void> write_zeros(File& file, const BlockPreparation& preparation) {
   while (at < preparation.end) {
     std::size_t count = 0;
     const std::uint64_t begin = place(preparation, at);
-    const IoPermit permit(preparation.end.value - at.value);
-    const IoScope permitted(IoClass::kUnpaced);
-    const LogPosition end{at.value + permit.bytes()};
-    while (count < pieces.size() && at < end) {
-      const auto left = static_cast<std::size_t>(end.value - at.value);
+    while (count < pieces.size() && at < preparation.end) {
+      const auto left = static_cast<std::size_t>(preparation.end.value - at.value);
       const ByteView piece = zeros().first(std::min(left, zeros().size()));
       pieces[count++] = piece;
       at.value += static_cast<std::int64_t>(piece.size());
@@ -100,7 +97,10 @@ Result<void> reuse_file(FileSystem& files, LogPosition pooled, const BlockPrepar
 
 Result<void> zero_blocks(FileSystem& files, const BlockPreparation& preparation) {
   TRY(const std::unique_ptr<File> file, open(files, preparation));
+  // The piece waits for its turn, but is not split: each write changes metadata, which one commit then has to sync.
   const IoScope scope(IoClass::kHigh);
+  const IoPermit permit(preparation.end.value - preparation.begin.value);
+  const IoScope permitted(IoClass::kUnpaced);
   return write_zeros(*file, preparation);
 }
 

@@ -1,9 +1,9 @@
 #include "storage/commitlog/maintenance/block_supply.h"
 
 #include <algorithm>
-#include <chrono>
 #include <utility>
 
+#include "storage/commitlog/maintenance/limits.h"
 #include "storage/limits.h"
 
 namespace braid::storage {
@@ -11,15 +11,14 @@ namespace braid::storage {
 Result<void> BlockSupply::start() {
   const LogGeometry& geometry = shard_.geometry;
   const LogPosition end = shard_.tail.end();
-  allocated_ = geometry.place_in_file(end) == 0 ? end : LogPosition{round_up(end.value, kBlockBytes)};
-  shard_.room.prepared(allocated_);
-  while (allocated_.value - end.value < 2 * shard_.options.essential_bytes) {
+  shard_.room.prepared(geometry.place_in_file(end) == 0 ? end : LogPosition{round_up(end.value, kBlockBytes)});
+  while (shard_.room.prepared().value - end.value < 2 * shard_.options.essential_bytes) {
     const BlockPreparation next = piece(shard_.options.prepared_piece_bytes);
     const auto done = prepare_blocks(shard_.files, next);
     if (is_disk_full(done)) return start_on_full_disk();
     TRY_DO(done);
-    allocated_ = next.end;
-    shard_.room.prepared(allocated_);
+    zeroing_.note_written(next.begin, next.end);
+    shard_.room.prepared(next.end);
   }
   return protocol::ok();
 }
@@ -27,7 +26,7 @@ Result<void> BlockSupply::start() {
 /// Grants the essential entries space in the last file even if it cannot be allocated, so that the store can open.
 Result<void> BlockSupply::start_on_full_disk() {
   const LogPosition needed{round_up(shard_.tail.end().value + shard_.options.essential_bytes, kBlockBytes)};
-  if (allocated_ >= needed) return protocol::ok();
+  if (shard_.room.prepared() >= needed) return protocol::ok();
   TRY_DO(reserve_.release());
   // Otherwise the program that has filled the disk could take the released space before the first deletion does.
   BlockPreparation first = piece(shard_.geometry.file_bytes);
@@ -35,16 +34,18 @@ Result<void> BlockSupply::start_on_full_disk() {
       std::min(first.end, LogPosition{round_up(first.begin.value + shard_.options.essential_bytes / 2, kBlockBytes)});
   const Result<void> allocated = allocate_blocks(shard_.files, first);
   if (!is_disk_full(allocated)) TRY_DO(allocated);
-  if (allocated.has_value() || shard_.geometry.place_in_file(allocated_) != 0) {
-    allocated_ = std::min(needed, shard_.geometry.next_file(allocated_));
-    shard_.room.prepared(allocated_);
-  }
+  if (allocated.has_value() || shard_.geometry.place_in_file(first.begin) != 0)
+    shard_.room.prepared(std::min(needed, shard_.geometry.next_file(first.begin)));
   return protocol::ok();
+}
+
+std::size_t BlockSupply::pool_capacity() const {
+  return std::min(1 + shard_.state.files().size() / kLiveFilesPerPooledFile, shard_.options.pooled_files_max);
 }
 
 std::int64_t BlockSupply::target_bytes() const {
   if (reserve_.is_released()) return shard_.room.kept_back();  // the released space is for deletions only
-  const std::int64_t wanted = zeros_pay_ ? std::min(appended_bytes_, kZeroedAheadBytesMax) : appended_bytes_;
+  const std::int64_t wanted = zeroing_.is_active() ? std::min(appended_bytes_, kZeroedLeadBytesMax) : appended_bytes_;
   const std::int64_t ahead = std::clamp(wanted, shard_.options.prepared_bytes_min, shard_.options.prepared_bytes_max);
   return std::max(ahead + shard_.room.kept_back(), shard_.room.wanted_bytes());
 }
@@ -58,32 +59,16 @@ std::int64_t BlockSupply::ahead_bytes() const {
                              : prepared.value - end.value;
 }
 
-void BlockSupply::watch_growth(protocol::Instant now) {
-  if (now - growth_since_ < std::chrono::milliseconds(kGrowthWindowMs)) return;
-  const std::int64_t syncs = shard_.progress.sync_count() - growth_sync_count_;
-  const std::int64_t grown_bytes = shard_.tail.end().value - growth_from_.value;
-  // They speed up the fsyncs that producers wait for, and each byte is written twice for it.
-  const bool was_synced = shard_.progress.sync_awaited() > growth_synced_;
-  const bool was_idle = !was_synced && grown_bytes <= kEntryHeaderBytes;  // a sync mark at most
-  if (!was_idle) zeros_pay_ = was_synced && grown_bytes <= std::max<std::int64_t>(syncs, 1) * kZeroedGroupBytesMax;
-  growth_sync_count_ += syncs;
-  growth_since_ = now;
-  growth_from_ = shard_.tail.end();
-  growth_synced_ = shard_.progress.sync_awaited();
-}
-
 std::unique_ptr<StoreChore> BlockSupply::next_chore() {
   if (auto chore = space_chore()) return chore;
   const std::int64_t target = target_bytes();
-  if (ahead_bytes() >= target) return nullptr;
-  // What is allocated will do.
-  const bool hurries = !zeros_pay_ || reserve_.is_released() || ahead_bytes() < target / 4;
-  if (hurries && allocated_ > shard_.room.prepared()) shard_.room.prepared(allocated_);
   const std::int64_t missing = target - ahead_bytes();
-  if (missing <= 0) return nullptr;
-  if (allocated_ > shard_.room.prepared()) return zero_chore();
-  if (!pool_.empty() && shard_.geometry.place_in_file(allocated_) == 0) return reuse_chore();
-  return allocate_chore(missing);
+  if (missing <= 0) return reserve_.is_released() ? nullptr : zeroing_.next_chore(target);
+  if (!pool_.empty() && shard_.geometry.place_in_file(shard_.room.prepared()) == 0) return reuse_chore();
+  if (!zeroing_.is_active()) return allocate_chore(missing);
+  // An allocation changes metadata too, so a log that avoids such changes allocates seldom, and more as it grows.
+  const std::int64_t spare_bytes = std::max<std::int64_t>(shard_.options.prepared_bytes_max - target, 0);
+  return allocate_chore(missing + std::min(appended_bytes_, spare_bytes));
 }
 
 BlockPreparation BlockSupply::piece(std::int64_t bytes) const {
@@ -96,20 +81,10 @@ std::unique_ptr<StoreChore> BlockSupply::reuse_chore() {
   const BlockPreparation whole = piece(shard_.geometry.file_bytes);
   auto chore =
       std::make_unique<FunctionChore>([this, pooled, whole] { return reuse_file(shard_.files, pooled, whole); });
-  chore->then([this, pooled, end = whole.end](bool disk_full) {
+  chore->then([this, pooled, whole](bool disk_full) {
     if (disk_full) return pool_.push_back(pooled);
-    allocated_ = end;
-    shard_.room.prepared(end);
-  });
-  return chore;
-}
-
-std::unique_ptr<StoreChore> BlockSupply::zero_chore() {
-  BlockPreparation next = piece(kZeroedPieceBytesMax);
-  next.end = std::min(next.end, allocated_);
-  auto chore = std::make_unique<ZeroBlocks>(shard_.files, next, shard_.progress.page_cache_mutex());
-  chore->then([this, end = next.end](bool disk_full) {
-    if (!disk_full) shard_.room.prepared(end);
+    zeroing_.note_written(whole.begin, whole.end);
+    shard_.room.prepared(whole.end);
   });
   return chore;
 }
@@ -124,7 +99,7 @@ std::unique_ptr<StoreChore> BlockSupply::allocate_chore(std::int64_t missing_byt
   auto chore = std::make_unique<AllocateBlocks>(shard_.files, several, one);
   chore->then([this, &done = *chore](bool disk_full) {
     allocation_failed_ = disk_full;
-    if (!disk_full) allocated_ = done.end();
+    if (!disk_full) shard_.room.prepared(done.end());
   });
   return chore;
 }
@@ -133,7 +108,7 @@ Result<void> BlockSupply::give_back() {
   const LogGeometry& geometry = shard_.geometry;
   const LogPosition end = shard_.tail.end();
   const LogPosition behind = geometry.place_in_file(end) == 0 ? end : geometry.next_file(end);
-  const LogPosition prepared_end = std::max(shard_.room.prepared(), allocated_);
+  const LogPosition prepared_end = shard_.room.prepared();
   for (LogPosition file = behind; file < prepared_end; file = geometry.next_file(file))
     TRY_DO(shard_.files.remove_file(log_file_path(file)));
   for (const LogPosition pooled : pool_) TRY_DO(shard_.files.remove_file(pooled_file_path(pooled)));
@@ -153,9 +128,11 @@ void BlockSupply::roll(std::function<void()> close_file) {
 
 std::unique_ptr<StoreChore> BlockSupply::space_chore() {
   if (reserve_.is_released()) appended_bytes_ = 0;  // preallocation grows gradually again, together with the reserve
-  if (!pool_.empty() && (rolled_file_ || reserve_.is_released())) {
+  const bool lacks_space = rolled_file_ || reserve_.is_released() || allocation_failed_;
+  if (pool_.size() > (lacks_space ? 0 : pool_capacity())) {
     const LogPosition pooled = pool_.back();
     pool_.pop_back();
+    allocation_failed_ = false;  // the next attempt may succeed without the reserve
     return std::make_unique<FreeSpace>([this, pooled] { return remove_tree(shard_.files, pooled_file_path(pooled)); });
   }
   // Offset commits can use up the blocks that are kept back, and then nothing could be deleted any more.
@@ -167,8 +144,8 @@ std::unique_ptr<StoreChore> BlockSupply::space_chore() {
 
 std::unique_ptr<StoreChore> BlockSupply::roll_chore(LogPosition file) {
   const LogPosition next = shard_.geometry.next_file(file);
-  if (allocated_ > next) {
-    finish_roll(file, allocated_);
+  if (shard_.room.prepared() > next) {
+    finish_roll(file, shard_.room.prepared());
     return nullptr;
   }
   const BlockPreparation first = next_preparation(shard_.geometry, next, shard_.options.prepared_piece_bytes,
@@ -189,7 +166,6 @@ std::unique_ptr<StoreChore> BlockSupply::roll_chore(LogPosition file) {
 void BlockSupply::finish_roll(LogPosition file, LogPosition allocated) {
   const bool is_active = shard_.tail.end() > file && shard_.geometry.file_of(shard_.tail.end()) == file;
   if (!is_active || shard_.progress.failed() || !shard_.room.skip_to_next_file(allocated)) return;
-  allocated_ = allocated;
   close_file_();
 }
 

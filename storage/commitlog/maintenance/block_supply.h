@@ -10,6 +10,7 @@
 
 #include "protocol/base/clock.h"
 #include "storage/commitlog/maintenance/block_preparation.h"
+#include "storage/commitlog/maintenance/block_zeroing.h"
 #include "storage/commitlog/maintenance/space_reserve.h"
 #include "storage/commitlog/maintenance/store_chores.h"
 #include "storage/commitlog/open_shard.h"
@@ -17,8 +18,8 @@
 namespace braid::storage {
 
 /// Keeps blocks ahead of the log's end, so that no append waits for the disk to give them: as many as were lately
-/// appended. They are zeroed first where that pays, or come with a freed file that is used again; why is told in
-/// docs/internals/decisions/storage.md. It decides, and maintenance does it. The lane's.
+/// appended. They are zeroed where that pays, or come with a freed file that is used again; why is told in
+/// docs/internals/decisions/preallocation.md. It decides, and maintenance does it. The lane's.
 class BlockSupply {
  public:
   /// The arguments must outlive this object. Nothing is there before start().
@@ -26,14 +27,17 @@ class BlockSupply {
 
   /// The first blocks behind the log's end, at once. A full disk is no error: the writer then waits for space.
   Result<void> start();
-  void appended(std::int64_t bytes) { appended_bytes_ += bytes; }
+  void appended(std::int64_t bytes) {
+    appended_bytes_ += bytes;
+    zeroing_.appended(bytes);
+  }
   /// So much is kept back besides half of what always is, as far as a log file allows.
   void keep_back(std::int64_t bytes) {
     shard_.room.keep_back(std::max(shard_.options.essential_bytes, std::min(shard_.options.essential_bytes / 2 + bytes,
                                                                             shard_.geometry.file_bytes / 4)));
   }
-  /// Often: the size of recent group commits decides whether zeros pay.
-  void watch_growth(protocol::Instant now);
+  /// See BlockZeroing::observe().
+  void observe(protocol::Instant now) { zeroing_.observe(now); }
 
   /// Less than half of what should be ahead is.
   bool is_short() const { return ahead_bytes() < target_bytes() / 2; }
@@ -44,9 +48,8 @@ class BlockSupply {
   void roll(std::function<void()> close_file);
 
   /// Freed files that it would take besides those that it has.
-  std::size_t pool_places() const {
-    return shard_.options.pooled_files_max - std::min(pool_.size(), shard_.options.pooled_files_max);
-  }
+  std::size_t pool_places() const { return pool_capacity() - std::min(pool_.size(), pool_capacity()); }
+  bool has_pooled_file() const { return !pool_.empty(); }
   /// They are in the pool's directory entries already.
   void take_pooled(const std::vector<LogPosition>& files) { pool_.insert(pool_.end(), files.begin(), files.end()); }
 
@@ -55,6 +58,7 @@ class BlockSupply {
 
  private:
   Result<void> start_on_full_disk();
+  std::size_t pool_capacity() const;
   std::int64_t target_bytes() const;
   std::int64_t ahead_bytes() const;
   BlockPreparation piece(std::int64_t bytes) const;
@@ -62,23 +66,16 @@ class BlockSupply {
   std::unique_ptr<StoreChore> roll_chore(LogPosition file);
   void finish_roll(LogPosition file, LogPosition allocated);
   std::unique_ptr<StoreChore> reuse_chore();
-  std::unique_ptr<StoreChore> zero_chore();
   std::unique_ptr<StoreChore> allocate_chore(std::int64_t missing_bytes);
 
   OpenShard& shard_;
   SpaceReserve& reserve_;
+  BlockZeroing zeroing_{shard_};
   std::int64_t appended_bytes_ = 0;  // since the open
-  LogPosition allocated_;            // blocks exist up to here, not yet all for the room to give away
   std::vector<LogPosition> pool_;    // freed files that wait to be the log's next
   bool allocation_failed_ = false;
   std::optional<LogPosition> rolled_file_;
   std::function<void()> close_file_;
-  // What watch_growth() saw last, and concluded.
-  protocol::Instant growth_since_{};
-  LogPosition growth_from_;
-  LogPosition growth_synced_;
-  std::int64_t growth_sync_count_ = 0;
-  bool zeros_pay_ = true;
 };
 
 }  // namespace braid::storage

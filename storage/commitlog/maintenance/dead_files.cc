@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "storage/commitlog/maintenance/limits.h"
 #include "storage/limits.h"
 
 namespace braid::storage {
@@ -86,11 +87,12 @@ std::unique_ptr<StoreChore> DeadFiles::next_chore(LogPosition checkpointed, bool
   if (freed_.empty() || checkpointed < freed_before_) return nullptr;
   const LogPosition file = freed_.front();  // one at a time: another chore may be due before the next
   freed_.erase(freed_.begin());
-  auto chore =
-      std::make_unique<RemoveFiles>(shard_.files, shard_.log_files,
-                                    RemoveFiles::Options{.log_files = {file},
-                                                         .file_bytes = shard_.geometry.file_bytes,
-                                                         .pooled_max = disk_is_full ? 0 : blocks_.pool_places()});
+  // The log needs the first file's space soon in any case.
+  const RemoveFiles::Options options{.log_files = {file},
+                                     .file_bytes = shard_.geometry.file_bytes,
+                                     .pooled_max = disk_is_full ? 0 : blocks_.pool_places(),
+                                     .free_share_min = blocks_.has_pooled_file() ? kFreeShareForPoolMin : 0};
+  auto chore = std::make_unique<RemoveFiles>(shard_.files, shard_.log_files, options);
   chore->then([this, &done = *chore](bool /*disk_full*/) { blocks_.take_pooled(done.pooled()); });
   return chore;
 }

@@ -30,10 +30,11 @@ Result<void> RemoveQueues::work() {
 }
 
 Result<void> RemoveFiles::work() {
+  TRY(const std::size_t places, pool_places());
   for (const LogPosition file : options_.log_files) {
     const std::string path = log_file_path(file);
     open_files_.forget(path);
-    const bool is_kept = pooled_.size() < options_.pooled_max && is_of_use(path);
+    const bool is_kept = pooled_.size() < places && is_of_use(path);
     const auto gone = is_kept ? files_.rename(path, pooled_file_path(file)) : files_.remove_file(path);
     if (gone.has_error() && !is_missing(gone.error())) return gone;
     if (is_kept && gone.has_value()) pooled_.push_back(file);
@@ -43,6 +44,14 @@ Result<void> RemoveFiles::work() {
   // The older checkpoint needs a slice map for as long as its log file exists.
   for (const LogPosition file : options_.log_files) TRY_DO(remove_tree(files_, slice_map_path(file)));
   return protocol::ok();
+}
+
+/// The number of files that may be kept with the disk as full as it is.
+Result<std::size_t> RemoveFiles::pool_places() {
+  if (options_.pooled_max == 0 || options_.free_share_min <= 0) return options_.pooled_max;
+  TRY(const DiskSpace space, files_.space());
+  const double free_bytes_min = options_.free_share_min * static_cast<double>(space.total_bytes);
+  return static_cast<double>(space.available_bytes) >= free_bytes_min ? options_.pooled_max : 0;
 }
 
 /// Nobody reads it, all its blocks are there, and the next writes cannot change a response or what a socket holds.

@@ -114,6 +114,7 @@ class RemoveFiles final : public StoreChore {
     std::vector<LogPosition> log_files;
     std::int64_t file_bytes = 0;  // of a whole one: what a recovery cut is of no use
     std::size_t pooled_max = 0;
+    double free_share_min = 0;  // of the disk, for a file to be kept
   };
   RemoveFiles(FileSystem& files, OpenFiles& open_files, Options options)
       : files_(files), open_files_(open_files), options_(std::move(options)) {}
@@ -123,6 +124,7 @@ class RemoveFiles final : public StoreChore {
 
  private:
   Result<void> work() override;
+  Result<std::size_t> pool_places();
   bool is_of_use(const std::string& path);
 
   FileSystem& files_;

@@ -2,13 +2,22 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <mutex>
+#include <optional>
 
 #include "storage/log_store.h"
 #include "storage/types.h"
 
 namespace braid::storage {
+
+/// A write and the fsync that a producer waited for.
+struct TimedCommit {
+  LogPosition begin;
+  LogPosition end;
+  std::chrono::nanoseconds duration{0};
+};
 
 /// The few numbers that lane and writer share. Each has one writer at a time and only grows; a number that is seen
 /// makes everything before it seen too.
@@ -37,7 +46,29 @@ class LogProgress {
         std::max(sync_wanted_.load(std::memory_order_relaxed), want_sync_of_all_.load(std::memory_order_acquire))};
   }
   /// Any thread: something is published that is not written, or a sync is asked for.
-  bool wants_write_out() const { return published() > written() || sync_wanted() > synced(); }
+  bool wants_write_out() const {
+    return published() > written() || sync_wanted() > synced() || metadata_changed_.load();
+  }
+
+  /// Lane. The next fsync of the log would have to write file system metadata. An idle writer runs it now, so that no
+  /// producer waits for it.
+  void note_metadata_change() { metadata_changed_.store(true); }
+  /// Writer.
+  bool take_metadata_change() { return metadata_changed_.load() && metadata_changed_.exchange(false); }
+
+  /// Writer. The commit is dropped if the lane has not taken the previous one, because a sample is enough.
+  void offer_commit(const TimedCommit& commit) {
+    if (has_commit_.load(std::memory_order_acquire)) return;
+    commit_ = commit;
+    has_commit_.store(true, std::memory_order_release);
+  }
+  /// Lane.
+  std::optional<TimedCommit> take_commit() {
+    if (!has_commit_.load(std::memory_order_acquire)) return std::nullopt;
+    const TimedCommit commit = commit_;
+    has_commit_.store(false, std::memory_order_release);
+    return commit;
+  }
 
   /// Writer.
   void wrote(LogPosition end) { written_.store(end.value, std::memory_order_release); }
@@ -72,6 +103,9 @@ class LogProgress {
   std::atomic<std::int64_t> sync_count_{0};
   std::atomic<bool> failed_{false};
   std::atomic<bool> waits_for_space_{false};
+  std::atomic<bool> metadata_changed_{false};
+  std::atomic<bool> has_commit_{false};
+  TimedCommit commit_;  // the lane's while has_commit_ is set, and otherwise the writer's
 };
 
 }  // namespace braid::storage

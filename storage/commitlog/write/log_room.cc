@@ -19,11 +19,12 @@ Result<Reservation> LogRoom::reserve(std::int64_t bytes, Purpose purpose) {
   const bool replicates = purpose == Purpose::kReplicate;
   const std::int64_t for_others = kept_back_ + (replicates ? 0 : kept_for_replication_);
   const std::int64_t needed = bytes + (essential ? 0 : std::min(for_others, in_file - bytes));
-  if (!blocks_suffice(needed)) {
+  if (!blocks_suffice(needed, prepared_)) {
     if (replicates && !disk_full_) kept_for_replication_ = std::max(bytes, options_.tail_bytes / 8);
     refused_bytes_ = std::max(refused_bytes_, needed);
     return make_error_code(disk_full_ ? StorageErrc::disk_full : StorageErrc::not_yet);
   }
+  if (withheld_from_ && !blocks_suffice(needed, *withheld_from_)) return make_error_code(StorageErrc::not_yet);
   const std::int64_t in_tail = end_.value - written_.value + reserved_bytes_;
   const std::int64_t in_tail_max = options_.tail_bytes + (replicates ? options_.tail_bytes / 2 : 0);
   if (!essential && in_tail != 0 && in_tail + bytes > in_tail_max) return make_error_code(StorageErrc::not_yet);
@@ -32,15 +33,15 @@ Result<Reservation> LogRoom::reserve(std::int64_t bytes, Purpose purpose) {
   return Reservation(this, static_cast<std::size_t>(bytes));
 }
 
-bool LogRoom::blocks_suffice(std::int64_t bytes) const {
+bool LogRoom::blocks_suffice(std::int64_t bytes, LogPosition blocks_end) const {
   const std::int64_t needed = reserved_bytes_ + bytes + kEntryHeaderBytes;
   const LogPosition begin = options_.geometry.entry_after(end_);
   const LogPosition file_end = options_.geometry.next_file(begin);
-  if (needed <= std::min(prepared_, file_end).value - begin.value) return true;
+  if (needed <= std::min(blocks_end, file_end).value - begin.value) return true;
   // Any of it may meet the file's end and be the first in the next file: then all has to fit there.
   const LogPosition next{file_end.value + kSuperblockBytes};
   const LogPosition next_end{file_end.value + options_.geometry.file_bytes};
-  return prepared_ > file_end && needed <= std::min(prepared_, next_end).value - next.value;
+  return blocks_end > file_end && needed <= std::min(blocks_end, next_end).value - next.value;
 }
 
 void LogRoom::spent(std::size_t bytes) {
@@ -53,6 +54,7 @@ void LogRoom::appended(LogPosition end) {
   const std::lock_guard lock(mutex_);
   end_ = end;
   protocol::check(end_ <= prepared_, "an append stays within prepared blocks");
+  protocol::check(end_ <= withheld_from_.value_or(end_), "an append stays out of withheld blocks");
 }
 
 void LogRoom::written(LogPosition end) {
@@ -65,7 +67,7 @@ void LogRoom::prepared(LogPosition end) {
   prepared_ = end;
   disk_full_ = false;
   // A piece of what was refused is not yet all of it.
-  if (blocks_suffice(refused_bytes_)) refused_bytes_ = 0;
+  if (blocks_suffice(refused_bytes_, prepared_)) refused_bytes_ = 0;
 }
 
 bool LogRoom::skip_to_next_file(LogPosition prepared_end) {
@@ -78,6 +80,19 @@ bool LogRoom::skip_to_next_file(LogPosition prepared_end) {
   prepared_ = prepared_end;
   disk_full_ = false;
   return true;
+}
+
+bool LogRoom::withhold_from(LogPosition begin) {
+  const std::lock_guard lock(mutex_);
+  protocol::check(!withheld_from_, "one range is withheld at a time");
+  if (!blocks_suffice(kept_back_, begin)) return false;
+  withheld_from_ = begin;
+  return true;
+}
+
+void LogRoom::stop_withholding() {
+  const std::lock_guard lock(mutex_);
+  withheld_from_.reset();
 }
 
 void LogRoom::disk_full(bool full) {

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <mutex>
+#include <optional>
 
 #include "protocol/base/result.h"
 #include "storage/commitlog/format/log_geometry.h"
@@ -40,6 +41,10 @@ class LogRoom final : public Room {
   /// Continues after one header in the next file, whose blocks exist up to `prepared_end`. Returns false, and changes
   /// nothing, if a filler does not fit into this file or the open reservations do not fit into that one.
   bool skip_to_next_file(LogPosition prepared_end);
+  /// Grants no blocks from `begin` on until stop_withholding(), so that another thread can write there. Returns false,
+  /// and changes nothing, if the open reservations and what is kept back do not fit before `begin`.
+  bool withhold_from(LogPosition begin);
+  void stop_withholding();
   void disk_full(bool full);
   /// So much is kept back from now on for Purpose::kEssential; less where a large batch needs it.
   void keep_back(std::int64_t bytes);
@@ -49,7 +54,7 @@ class LogRoom final : public Room {
   std::int64_t wanted_bytes() const;
 
  private:
-  bool blocks_suffice(std::int64_t bytes) const;
+  bool blocks_suffice(std::int64_t bytes, LogPosition blocks_end) const;
 
   const Options options_;
   mutable std::mutex mutex_;
@@ -57,6 +62,7 @@ class LogRoom final : public Room {
   LogPosition end_;
   LogPosition written_;
   LogPosition prepared_;
+  std::optional<LogPosition> withheld_from_;
   std::int64_t reserved_bytes_ = 0;
   std::int64_t kept_back_;
   std::int64_t kept_for_replication_ = 0;  // after it found no blocks, so that producers do not take all new ones

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <optional>
 #include <utility>
 
 #include "protocol/base/check.h"
@@ -31,6 +32,11 @@ LogWriter::LogWriter(FileSystem& files, Tail& tail, LogProgress& progress, Optio
 
 Result<Step> LogWriter::step(Instant now) {
   if (progress_.failed()) return make_error_code(StorageErrc::failed);
+  if (std::optional<TimedCommit> commit = std::exchange(last_commit_, std::nullopt)) {
+    commit->duration = now - last_step_at_;
+    progress_.offer_commit(*commit);
+  }
+  last_step_at_ = now;
   Result<Step> worked = work(now);
   if (worked.has_error()) progress_.fail();
   return worked;
@@ -41,10 +47,14 @@ Result<Step> LogWriter::work(Instant now) {
   check(published >= written_, "the published end only grows");
   const LogPosition before = written_;
   const bool was_waiting = progress_.waits_for_space();
+  // Otherwise the fsync of the unsynced entries covers the change.
+  if (progress_.take_metadata_change() && published == progress_.synced()) TRY_DO(sync_metadata());
   if (published > written_) TRY_DO(write_or_wait(published, now));
   const bool is_due = should_sync(now);
   if (must_sync() || (is_due && !syncs_in_background_)) {
     const std::lock_guard lock(sync_mutex_);
+    if (written_ > before && progress_.sync_awaited() > before)
+      last_commit_ = TimedCommit{.begin = progress_.synced(), .end = written_};
     // The background fsync that held the mutex may have covered enough.
     if (must_sync() || !syncs_in_background_) TRY_DO(sync_locked());
     return Step::kWorked;
@@ -174,6 +184,11 @@ void LogWriter::set_background_sync(bool enabled) {
 Result<void> LogWriter::sync() {
   const std::lock_guard lock(sync_mutex_);
   return sync_locked();
+}
+
+Result<void> LogWriter::sync_metadata() {
+  const std::lock_guard lock(sync_mutex_);
+  return file_ == nullptr ? protocol::ok() : file_->sync();
 }
 
 Result<void> LogWriter::sync_locked() {

@@ -41,7 +41,8 @@ class LogWriter {
   static Result<std::unique_ptr<LogWriter>> create(FileSystem& files, Tail& tail, LogProgress& progress,
                                                    Options options, const PageCacheBypass::Options& bypass = {});
 
-  /// One group, one sync at most. kIdle: there was nothing to do.
+  /// One group, one sync at most. kIdle: there was nothing to do. After kWorked the caller steps again at once, so
+  /// the time between the two calls is reported as the duration of a commit.
   Result<Step> step(protocol::Instant now);
   /// When a sync is due by time though nothing else happens.
   std::optional<protocol::Instant> next_sync() const;
@@ -71,6 +72,7 @@ class LogWriter {
   bool must_sync() const;
   /// Called with sync_mutex_ held.
   Result<void> sync_locked();
+  Result<void> sync_metadata();
   bool should_sync(protocol::Instant now) const;
 
   FileSystem& files_;
@@ -92,6 +94,8 @@ class LogWriter {
   std::atomic<std::int64_t> delegated_{0};
   protocol::Instant unsynced_since_{};
   PageCacheBypass bypass_;
+  std::optional<TimedCommit> last_commit_;  // of the previous step, still without its duration
+  protocol::Instant last_step_at_{};
 };
 
 }  // namespace braid::storage

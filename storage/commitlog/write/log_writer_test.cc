@@ -202,6 +202,48 @@ TEST_F(Writing, SyncsWhenAsked) {
   EXPECT_EQ(progress_.synced(), tail_.end());
 }
 
+TEST_F(Writing, ReportsTheDurationOfACommitThatAProducerWaitedFor) {
+  const LogPosition begin = append(1000);
+  step(10);
+  step(13);
+  const auto commit = progress_.take_commit();
+  ASSERT_TRUE(commit.has_value());
+  EXPECT_EQ(commit->begin, begin);
+  EXPECT_EQ(commit->end, tail_.end());
+  EXPECT_EQ(commit->duration, milliseconds(3));
+
+  append(1000, false);
+  progress_.want_sync();
+  step(20);
+  step(23);
+  EXPECT_FALSE(progress_.take_commit().has_value());
+}
+
+TEST_F(Writing, SyncsAMetadataChangeOnlyIfNoOtherFsyncIsComing) {
+  append(1000);
+  step();
+  const std::uint64_t syncs = files_.calls(Operation::kSync);
+  progress_.note_metadata_change();
+  EXPECT_TRUE(progress_.wants_write_out());
+  EXPECT_EQ(step(), Step::kIdle);
+  EXPECT_EQ(files_.calls(Operation::kSync), syncs + 1);
+
+  append(1000, false);
+  progress_.note_metadata_change();
+  step();
+  EXPECT_FALSE(progress_.wants_write_out());
+  EXPECT_EQ(files_.calls(Operation::kSync), syncs + 1);
+}
+
+TEST_F(Writing, StopsAfterAFailedSyncOfMetadata) {
+  append(1000);
+  step();
+  files_.plan({.operation = Operation::kSync, .path_prefix = "", .error = ENOSPC});
+  progress_.note_metadata_change();
+  EXPECT_TRUE(writer_->step({}).has_error());
+  EXPECT_TRUE(progress_.failed());
+}
+
 TEST_F(Writing, StopsForEverAfterAFailedSyncOrWrite) {
   for (const Operation operation : {Operation::kSync, Operation::kWrite}) {
     LogProgress progress(LogPosition{4096});
@@ -259,6 +301,21 @@ TEST(LogRoom, RemembersWhatItRefusedUntilTheBlocksSuffice) {
   room.prepared(LogPosition{4096 + wanted});
   EXPECT_EQ(room.wanted_bytes(), 0);
   EXPECT_TRUE(room.reserve(10'000, Purpose::kProduce).has_value());
+}
+
+TEST(LogRoom, GrantsNoWithheldBlocksAndWithholdsNoGrantedOnes) {
+  LogRoom room({kGeometry, 1 << 20, 1000}, LogPosition{4096});
+  room.prepared(LogPosition{65536});
+  const auto held = room.reserve(10'000, Purpose::kProduce);
+  ASSERT_TRUE(held.has_value());
+  EXPECT_FALSE(room.withhold_from(LogPosition{12'288}));
+  ASSERT_TRUE(room.withhold_from(LogPosition{16'384}));
+  room.disk_full(true);
+  EXPECT_EQ(room.reserve(2000, Purpose::kProduce).error(), make_error_code(StorageErrc::not_yet));
+  EXPECT_EQ(room.reserve(3000, Purpose::kEssential).error(), make_error_code(StorageErrc::not_yet));
+  EXPECT_TRUE(room.reserve(1000, Purpose::kEssential).has_value());
+  room.stop_withholding();
+  EXPECT_TRUE(room.reserve(30'000, Purpose::kProduce).has_value());
 }
 
 TEST(LogRoom, CountsOnlyWhatFitsAfterAFileEnd) {
