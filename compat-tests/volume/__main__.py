@@ -1,4 +1,4 @@
-"""Mounts ext4 on a block device with limits, until Ctrl-C or the end of standard input. The contents are in memory, and are lost afterwards."""
+"""Mounts a file system on a block device with limits, until Ctrl-C or the end of standard input. The contents are in memory, and are lost afterwards."""
 
 import argparse
 import contextlib
@@ -12,9 +12,10 @@ import tempfile
 from collections.abc import Iterator
 
 from volume.limits import CLOUD, Model, add_volume_options
-from volume.mount import SERVER, STEP_SECONDS, VolumeError, announces_start, missing_requirement
+from volume.mount import FILE_SYSTEMS, SERVER, STEP_SECONDS, VolumeError, announces_start, missing_requirement
 
 BYTES_PER_INODE = 16384  # 65,536 files per GiB; a partition of Kafka has six
+MKFS_OPTIONS = {"ext4": ("-m", 0, "-i", BYTES_PER_INODE, "-E", "nodiscard,assume_storage_prezeroed=1"), "xfs": ("-K",)}
 SERVER_EXIT_SECONDS = 5
 
 
@@ -38,8 +39,8 @@ def stop_server(server: "subprocess.Popen[bytes]") -> None:
 
 
 @contextlib.contextmanager
-def file_system(directory: pathlib.Path, model: Model, gib: int) -> Iterator[str]:
-    """Yields the loop device. Only the ext4 mount keeps the device and the image alive, so the kernel releases both with it."""
+def file_system(directory: pathlib.Path, model: Model, gib: int, kind: str) -> Iterator[str]:
+    """Yields the loop device. Only the file system's mount keeps the device and the image alive, so the kernel releases both with it."""
     with contextlib.ExitStack() as teardown:
         with contextlib.ExitStack() as setup:
             image = setup.enter_context(tempfile.NamedTemporaryFile(prefix="braid-volume-")).name
@@ -53,10 +54,11 @@ def file_system(directory: pathlib.Path, model: Model, gib: int) -> Iterator[str
             setup.callback(run, "umount", "--lazy", image)
             device = run("losetup", "--find", "--show", "--direct-io=on", image)
             setup.callback(run, "losetup", "--detach", device)
-            run("mkfs.ext4", "-q", "-m", 0, "-i", BYTES_PER_INODE, "-E", "nodiscard,assume_storage_prezeroed=1", device)
-            run("mount", "-t", "ext4", device, directory)
+            run(f"mkfs.{kind}", "-q", *MKFS_OPTIONS[kind], device)
+            run("mount", "-t", kind, device, directory)
             teardown.callback(run, "umount", "--lazy", directory)
-        (directory / "lost+found").rmdir()  # Kafka refuses a data directory with a foreign folder
+        if kind == "ext4":
+            (directory / "lost+found").rmdir()  # Kafka refuses a data directory with a foreign folder
         yield device
 
 
@@ -69,15 +71,15 @@ def signal_pipe() -> int:
     return readable
 
 
-def serve(directory: pathlib.Path, model: Model, gib: int) -> None:
-    if reason := missing_requirement():
+def serve(directory: pathlib.Path, model: Model, gib: int, kind: str) -> None:
+    if reason := missing_requirement(kind):
         raise VolumeError(reason)
     directory.mkdir(parents=True, exist_ok=True)
     if directory.is_mount() or any(directory.iterdir()):
         raise VolumeError(f"{directory} must be an empty directory, and not a mount point")
     signals, standard_input = signal_pipe(), sys.stdin.fileno()
-    with file_system(directory, model, gib) as device:
-        print(f"{directory} is on {device}: {gib} GiB, {model}. Ctrl-C unmounts it and discards its contents.", flush=True)
+    with file_system(directory, model, gib, kind) as device:
+        print(f"{directory} is on {device}: {gib} GiB of {kind}, {model}. Ctrl-C unmounts it and discards its contents.", flush=True)
         while signals not in select.select([signals, standard_input], [], [])[0] and os.read(standard_input, 4096):
             pass
 
@@ -86,9 +88,10 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="./dev volume", description=__doc__)
     parser.add_argument("directory", type=pathlib.Path, help="the mount point, which must be empty or absent")
     add_volume_options(parser, "the limits, by default cloud")
+    parser.add_argument("--file-system", choices=FILE_SYSTEMS, default="ext4", help="default: %(default)s")
     options = parser.parse_args()
     try:
-        serve(options.directory.resolve(), options.volume or CLOUD, options.volume_gib)
+        serve(options.directory.resolve(), options.volume or CLOUD, options.volume_gib, options.file_system)
     except (VolumeError, OSError, subprocess.TimeoutExpired) as error:
         sys.exit(str(error))
 

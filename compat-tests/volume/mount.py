@@ -16,7 +16,8 @@ from volume.limits import Model
 
 SERVER = pathlib.Path(PROGRAM).absolute().with_name("volume_server")
 DEVICES = {"/dev/fuse": "FUSE (modprobe fuse)", "/dev/loop-control": "loop devices (modprobe loop)"}
-PACKAGES = {"losetup": "mount", "mount": "mount", "umount": "mount", "mkfs.ext4": "e2fsprogs"}
+PACKAGES = {"losetup": "mount", "mount": "mount", "umount": "mount"}
+FILE_SYSTEMS = {"ext4": {"mkfs.ext4": "e2fsprogs"}, "xfs": {"mkfs.xfs": "xfsprogs"}}
 STEP_SECONDS = 120  # the longest step is the unmount, which writes all dirty pages
 CAP_SYS_ADMIN = 21
 
@@ -33,7 +34,7 @@ def may_mount() -> bool:
     return os.geteuid() == 0 and bool(capabilities >> CAP_SYS_ADMIN & 1) and is_host_user
 
 
-def missing_requirement() -> str:
+def missing_requirement(file_system: str = "ext4") -> str:
     """Why this process cannot mount a volume. Empty if it can."""
     if not may_mount():
         return "a volume needs root with CAP_SYS_ADMIN: use sudo, or a privileged container"
@@ -42,9 +43,11 @@ def missing_requirement() -> str:
             os.close(os.open(device, os.O_RDWR))
         except OSError as error:
             return f"a volume needs {feature}: cannot open {device}: {error.strerror}"
-    for program, package in PACKAGES.items():
+    for program, package in (PACKAGES | FILE_SYSTEMS[file_system]).items():
         if not shutil.which(program):
             return f"a volume needs {program}: apt-get install {package}"
+    if file_system != "ext4" and file_system not in pathlib.Path("/proc/filesystems").read_text().split():
+        return f"the kernel has no {file_system} (modprobe {file_system})"
     return "" if SERVER.exists() else f"a volume needs {SERVER}, which is built with the tests if libfuse3-dev is installed"
 
 
@@ -58,11 +61,12 @@ def announces_start(process: "subprocess.Popen[bytes]") -> bool:
 
 
 @contextlib.contextmanager
-def mounted(directory: pathlib.Path, model: Model, gib: int) -> Iterator[pathlib.Path]:
+def mounted(directory: pathlib.Path, model: Model, gib: int, file_system: str = "ext4") -> Iterator[pathlib.Path]:
     """Mounts an empty volume on `directory`, which must be empty or absent. Its contents are lost afterwards. Raises VolumeError.
 
     A process in another session owns the mounts, and removes them when its standard input closes. That also happens if the caller is killed."""
-    command = [sys.executable, "-B", "-m", "volume", str(directory.absolute()), f"--volume={model.argument()}", f"--volume-gib={gib}"]
+    command = [sys.executable, "-B", "-m", "volume", str(directory.absolute()), f"--volume={model.argument()}", f"--volume-gib={gib}",
+               f"--file-system={file_system}"]
     environment = {**os.environ, "PYTHONPATH": str(pathlib.Path(__file__).resolve().parents[1])}
     with tempfile.TemporaryFile("w+") as errors:
         owner = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors, env=environment, start_new_session=True)

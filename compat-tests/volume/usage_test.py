@@ -44,11 +44,15 @@ class Usage(unittest.TestCase):
 
     def test_a_missing_device_or_program_is_named(self):
         absent = "/dev/null/absent"
-        complete = {"may_mount": lambda: True, "DEVICES": {}, "PACKAGES": {}, "SERVER": pathlib.Path(PROGRAM)}
+        complete = {"may_mount": lambda: True, "DEVICES": {}, "PACKAGES": {}, "FILE_SYSTEMS": {"ext4": {}}, "SERVER": pathlib.Path(PROGRAM)}
         for change, expected in (({}, "^$"), ({"DEVICES": {absent: "FUSE"}}, "needs FUSE: cannot open"), ({"PACKAGES": {absent: "x"}}, "apt-get install x"),
                                  ({"SERVER": pathlib.Path(absent)}, "libfuse3-dev")):
             with self.subTest(expected), mock.patch.multiple(mount, **complete | change):
                 self.assertRegex(mount.missing_requirement(), expected)
+
+    def test_a_missing_mkfs_is_named(self):
+        with mock.patch.multiple(mount, may_mount=lambda: True, DEVICES={}, PACKAGES={}), mock.patch("shutil.which", return_value=None):
+            self.assertIn("apt-get install xfsprogs", mount.missing_requirement("xfs"))
 
     def test_the_product_does_not_link_fuse(self):
         self.assertNotIn("libfuse", subprocess.run(["ldd", PROGRAM], capture_output=True, text=True, check=True).stdout)
