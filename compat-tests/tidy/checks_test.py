@@ -186,14 +186,14 @@ class LintOfChanges(PlantedTree):
         root = pathlib.Path(self.folder.name)
         (root / "x/tidy").mkdir(parents=True)
         texts = {"a.cc": '#include "b.h"\n', "b.cc": '#include "b.h"\n', "b.h": '#include "inline.h"\n', "inline.h": "", "c.cc": "", ".clang-tidy": "",
-                 "x/tidy/linters.py": "", "x/tidy/exempt.txt": "old.cc\n"}
+                 "x/tidy/linters.py": "", "x/tidy/exempt.txt": "c.cc\n"}
         for name, text in texts.items():
             (root / name).write_text(text)
         subprocess.run("git init -q && git add . && git -c user.name=test -c user.email=test@example.org commit -qm first", shell=True, cwd=root, check=True)
         self.assertIsNone(lint.changed_since(root, "0123456789ab"))
         for name, text, expected in (("c.cc", "", set()), ("c.cc", "//", {"c.cc"}), ("new.cc", "", {"new.cc"}), ("b.h", "//", {"b.cc"}),
                                      ("inline.h", "//", {"a.cc"}), (".clang-tidy", "#", None), ("x/tidy/linters.py", "#", set()),
-                                     ("x/tidy/linters.py", '{"clang-tidy": "99"}', None), ("x/tidy/exempt.txt", "", None)):
+                                     ("x/tidy/linters.py", '{"clang-tidy": "99"}', None), ("x/tidy/exempt.txt", "", {"c.cc"})):
             subprocess.run("git checkout -q . && git clean -qf", shell=True, cwd=root, check=True)
             (root / name).write_text(text)
             lint.scan.cache_clear()

@@ -96,11 +96,13 @@ def translation_units(build: pathlib.Path, wanted: set[pathlib.Path], unified: b
 
 
 def changed_since(root: pathlib.Path, commit: str) -> set[pathlib.Path] | None:
-    """None if every file needs a check, because git does not know the commit or the checks have changed."""
+    """Includes the files that are no longer exempt. None if every file needs a check, because git does not know the commit or the checks have changed."""
     listings = [subprocess.run(["git", *words], cwd=root, capture_output=True, text=True, check=False)
                 for words in (["diff", "--name-only", "-z", commit, "--"], ["ls-files", "-z", "--others", "--exclude-standard"],
-                              ["diff", "--name-only", '-G"clang-tidy": |\\.(cc|h)$', commit, "--", "*/tidy/linters.py", "*/tidy/exempt.txt"])]
+                              ["diff", "--name-only", '-G"clang-tidy": ', commit, "--", "*/tidy/linters.py"],
+                              ["diff", "--unified=0", commit, "--", "*/tidy/exempt.txt"])]
     names = {name for listing in listings[:2] for name in listing.stdout.split("\0") if name}
+    names.update(re.findall(r"^-([^-#].*)$", listings[3].stdout, re.MULTILINE))
     if any(listing.returncode for listing in listings) or ".clang-tidy" in names or listings[2].stdout:
         return None
     return {root / name for name in names}
