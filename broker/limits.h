@@ -55,11 +55,21 @@ inline constexpr std::size_t kReceiveScratchBytes = 64 * 1024;
 /// First own memory of a connection for a frame that came in part. It then grows with what was received.
 inline constexpr std::size_t kReceiveFirstBytes = 4 * 1024;
 
-/// Requests of one connection that are not answered yet; more are not read. Clients have 5 in flight, some tools 64.
-inline constexpr std::size_t kRequestsInFlightMax = 64;
+/// What a request costs from its start until its response is sent, besides its frame, its handler's state and its
+/// response: a slot in the reply queue, which is at least a quarter full, and its entries in the lane's queues.
+inline constexpr std::size_t kRequestOverheadBytes = 1024;
 
-/// Bytes of finished replies of one connection; with more, no request is read until the client has taken some. One
-/// reply may be larger; this bounds what a slow reader can gather.
+/// The memory of one connection's requests in flight, at which it is no longer read. librdkafka sends a request for
+/// each partition and does not limit their number; this allows some 6,000 with a record of 1 KiB, or 16 bulk requests.
+inline constexpr std::size_t kPipelineBytesPerConnection = std::size_t{16} << 20;
+
+/// A connection with more requests in flight than this has a deep pipeline. The deep pipelines of a loop share
+/// kPipelineBytesPerLoop, and each takes at most half of what the others leave. Shallow ones never wait for them.
+inline constexpr std::size_t kShallowPipelineRequestsMax = 64;
+inline constexpr std::size_t kPipelineBytesPerLoop = 2 * kPipelineBytesPerConnection;
+
+/// The memory of one connection's finished responses, at which it is no longer read until the client has taken some.
+/// One response may be larger. This bounds what a slow reader can gather.
 inline constexpr std::size_t kReplyBytesQueuedMax = 1024 * 1024;
 
 /// Replies that one writev sends: what Asio passes on at most (the kernel takes 1,024).

@@ -41,8 +41,9 @@ ServedApi advertised_from(std::int16_t version, ServedApi served) {
   return served;
 }
 
-ServedApi overlapping(ServedApi served) {
-  served.overlaps = true;
+/// The handler must keep the effects of a connection's requests in order.
+ServedApi pipelined(ServedApi served) {
+  served.is_pipelined = true;
   return served;
 }
 
@@ -53,13 +54,12 @@ std::span<const ServedApi> served_apis() {
   using enum AclOperation;
   using ResourceType::kCluster, ResourceType::kGroup, ResourceType::kTopic, ResourceType::kTransactionalId;
   static const std::array kApis = {
-      advertised_from(0,
-                      overlapping(whole(ApiKey::kProduce, needs(kWrite, kTopic), answer_produce, kNotAdministrative))),
+      advertised_from(0, pipelined(whole(ApiKey::kProduce, needs(kWrite, kTopic), answer_produce, kNotAdministrative))),
       whole(ApiKey::kFetch, needs(kRead, kTopic), answer_fetch, kNotAdministrative),
       whole(ApiKey::kListOffsets, needs(kDescribe, kTopic), answer_list_offsets, kNotAdministrative),
       whole(ApiKey::kMetadata, needs(kDescribe, kTopic), answer_metadata, kAuditedByHandler),
-      whole(ApiKey::kOffsetCommit, needs(kRead, kGroup), answer_offset_commit,
-            audited(audit_offset_commit, is_offset_reset)),
+      pipelined(whole(ApiKey::kOffsetCommit, needs(kRead, kGroup), answer_offset_commit,
+                      audited(audit_offset_commit, is_offset_reset))),
       whole(ApiKey::kOffsetFetch, needs(kDescribe, kGroup), answer_offset_fetch, kNotAdministrative),
       whole(ApiKey::kFindCoordinator, needs(kDescribe, kGroup), answer_find_coordinator, kNotAdministrative),
       whole(ApiKey::kJoinGroup, needs(kRead, kGroup), answer_join_group, kNotAdministrative),

@@ -35,7 +35,7 @@ struct ServedApi {
   std::int16_t served_max = 0;
   std::int16_t advertised_min = 0;   // may be below served_min where a raised minimum makes clients switch features off
   bool answers_any_version = false;  // the handler is called for unknown versions too
-  bool overlaps = false;  // may start while earlier requests of its connection that overlap too are unanswered
+  bool is_pipelined = false;  // a request may start while its connection waits only for responses of the same API
   Access access = {};
   Handler handler = nullptr;
   AuditRule audit;

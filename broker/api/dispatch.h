@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <span>
 
 #include "broker/api/api_table.h"
@@ -24,11 +25,10 @@ struct Caller {
 /// Takes a request's frame to its handler by the API table. Owned by one loop; one thread. Broker and node outlive it.
 class Dispatcher {
  public:
-  Dispatcher(std::span<const ServedApi> apis, const BrokerFacts& broker, Node& node)
-      : apis_(apis), broker_(broker), node_(node) {}
+  Dispatcher(std::span<const ServedApi> apis, const BrokerFacts& broker, Node& node);
 
-  /// The request may start while earlier ones of its connection are unanswered, if they may as well.
-  bool overlaps(protocol::ByteView frame) const;
+  /// The request's API if that is pipelined, and otherwise null.
+  const ServedApi* pipelined_api(protocol::ByteView frame) const;
   /// What is counted of the request, which is taken up now.
   RequestTrack track(protocol::ByteView frame) const;
   /// A handler may change `frame`. It keeps nothing of it, unless it takes the caller's frame_memory.
@@ -41,6 +41,8 @@ class Dispatcher {
   const protocol::Clock& clock() const;
   ByteBudget& request_bytes() const;
   ByteBudget& fetch_bytes() const;
+  /// The memory that this loop's connections share for deep pipelines. Sessions may outlive the dispatcher.
+  const std::shared_ptr<ByteBudget>& pipeline_bytes() const { return pipeline_bytes_; }
 
  private:
   Answer answer(const ServedApi& served, const Caller& caller, protocol::MutableBytes frame, std::int16_t version);
@@ -48,6 +50,7 @@ class Dispatcher {
   const std::span<const ServedApi> apis_;
   const BrokerFacts& broker_;
   Node& node_;
+  const std::shared_ptr<ByteBudget> pipeline_bytes_;
   protocol::Arena arena_;  // of the request being handled
   LoopTools tools_;
   RequestCounters counters_;

@@ -30,6 +30,7 @@ namespace braid::broker {
 
 class SaslSession;
 class StandaloneCommits;
+struct CommitBacklog;
 struct LoopTools;
 struct Node;
 struct ServedApi;
@@ -62,6 +63,7 @@ struct ClientFacts {
   std::uint16_t port = 0;
   bool has_sent_api_versions = false;
   std::shared_ptr<StandaloneCommits> standalone_commits = {};  // from its first OffsetCommit without membership
+  std::shared_ptr<CommitBacklog> commit_backlog = {};          // from its first OffsetCommit
   std::string token_id = {};                                   // of the delegation token that it has logged in with
   std::string principal = "User:ANONYMOUS";
   Permissions permissions = {};                 // the dispatcher refreshes them for each request
@@ -102,7 +104,8 @@ struct RequestContext {
 
 /// The handler has taken the promise and will complete it.
 struct Later {
-  bool holds_back = false;  // requests behind it start when it is answered, or has given its notice of effect
+  bool holds_back = false;      // requests behind it start when it is answered, or has given its notice of effect
+  std::size_t state_bytes = 0;  // the most memory that a pipelined request holds until then, besides its frame
 };
 
 /// What a handler returns.
@@ -130,15 +133,6 @@ Reply make_reply(const ReplyHead& head, Message message) {
   protocol::check(out.position() == reply.frame.size(), "the size computed for a reply is the size written");
   tally_errors(message, reply.errors);
   return reply;
-}
-
-/// What a reply that make_reply() made says; it points into the reply and the arena.
-template <class Message>
-Message read_reply(const ReplyHead& head, const Reply& reply, protocol::Arena& arena) {
-  protocol::Reader in(protocol::ByteView(reply.frame).subspan(reply_header_bytes(head)));
-  Message message;
-  protocol::check(protocol::decode(in, head.version, arena, message).has_value(), "an answer of ours can be read");
-  return message;
 }
 
 /// Why a connection is closed when a well-formed request exceeds a bound.

@@ -392,6 +392,8 @@ void Connection::check_deadline(protocol::Instant now) {
     return give_up("the client sends its request too slowly while request memory is exhausted");
   if (fetch_bytes_.is_short() && session_.takes_too_slowly(now))
     return give_up("the client reads responses too slowly while fetch memory is exhausted");
+  if (session_.holds_scarce_pipeline_memory() && session_.takes_too_slowly(now))
+    return give_up("the client reads responses too slowly while the memory for pipelined requests is short");
   if (session_.is_blocked_by_parked_request(now) && has_hung_up(socket_)) return give_up("the client closed it");
   const auto deadline = session_.deadline();
   if (!deadline || now < *deadline) return;

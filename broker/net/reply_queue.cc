@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/limits.h"
 #include "protocol/base/check.h"
 
 namespace braid::broker {
@@ -24,11 +25,21 @@ void ReplyQueue::handled(ReplySlot slot, Instant now) {
   if (slot.value >= first_slot_) slots_[slot.value - first_slot_].track.handled_at = now;
 }
 
+bool ReplyQueue::hold(ReplySlot slot, std::size_t bytes) {
+  if (slot.value < first_slot_) return false;
+  Slot& place = slots_[slot.value - first_slot_];
+  if (place.ready) return false;
+  place.size_bytes += bytes;
+  held_bytes_ += bytes;
+  return true;
+}
+
 void ReplyQueue::fulfil(ReplySlot slot, Reply reply, Instant now) {
   check(slot.value >= first_slot_ && slot.value - first_slot_ < slots_.size(), "the slot was reserved and is not sent");
   Slot& place = slots_[slot.value - first_slot_];
   check(!place.ready, "a slot is fulfilled once");
   place.ready = true;
+  held_bytes_ -= place.size_bytes;
   place.reply = std::move(reply);
   place.size_bytes = place.reply.size_bytes();
   place.track.ready_at = now;
@@ -86,12 +97,22 @@ std::size_t ReplyQueue::sent(std::size_t bytes, Instant now) {
 
 bool ReplyQueue::has_output() const { return !slots_.empty() && slots_.front().ready; }
 
+std::size_t ReplyQueue::ready_memory_bytes() const {
+  return queued_bytes_ + (slots_.size() - unfulfilled_count_) * kRequestOverheadBytes;
+}
+
+std::size_t ReplyQueue::memory_bytes() const {
+  return queued_bytes_ + held_bytes_ + slots_.size() * kRequestOverheadBytes;
+}
+
 void ReplyQueue::pop(Instant now) {
   Slot& first = slots_.front();
   counters_.done(first.track, first.size_bytes, first.reply.errors, now);
   recycle(std::move(first.reply));
   slots_.pop_front();
   ++first_slot_;
+  if (slots_.capacity() > kShallowPipelineRequestsMax && slots_.size() <= slots_.capacity() / 4)
+    slots_.set_capacity(slots_.capacity() / 2);
 }
 
 void ReplyQueue::look_at_first(Instant now) {

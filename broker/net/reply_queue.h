@@ -25,6 +25,8 @@ class ReplyQueue {
   ReplySlot reserve(const RequestTrack& track = {});
   /// The handler of the request has returned; its reply may have left already.
   void handled(ReplySlot slot, protocol::Instant now);
+  /// The request holds this much memory until its slot is fulfilled. Returns false if that has already happened.
+  bool hold(ReplySlot slot, std::size_t bytes);
   /// Once a slot, in any order.
   void fulfil(ReplySlot slot, Reply reply, protocol::Instant now = {});
   /// The request has no reply.
@@ -51,12 +53,16 @@ class ReplyQueue {
   std::size_t in_flight() const { return slots_.size(); }         // reserved and not yet sent whole
   std::size_t unfulfilled() const { return unfulfilled_count_; }  // of them, not ready
   std::size_t queued_bytes() const { return queued_bytes_; }      // of replies that are ready
+  /// The memory of the replies that are ready, and of all requests in flight, with kRequestOverheadBytes for each.
+  std::size_t ready_memory_bytes() const;
+  std::size_t memory_bytes() const;
+  std::size_t slot_capacity() const { return slots_.capacity(); }
 
  private:
   struct Slot {
     bool ready = false;
     Reply reply;                 // empty when ready: there is none
-    std::size_t size_bytes = 0;  // of it
+    std::size_t size_bytes = 0;  // of the reply; until that is ready, what the request holds
     RequestTrack track;
   };
 
@@ -66,13 +72,14 @@ class ReplyQueue {
 
   RequestCounters& counters_;
 
-  // Grows to what is in flight, kRequestsInFlightMax at most, and holds no memory before the first request.
+  // Grows and shrinks with what is in flight, and holds no memory before the first request.
   boost::circular_buffer<Slot> slots_;
   std::uint64_t first_slot_ = 0;   // number of slots_.front()
   std::size_t sent_of_first_ = 0;  // bytes
   SentHoles sent_holes_of_first_;
   std::size_t unfulfilled_count_ = 0;
   std::size_t queued_bytes_ = 0;
+  std::size_t held_bytes_ = 0;  // by unfulfilled requests
 };
 
 }  // namespace braid::broker

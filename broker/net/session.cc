@@ -13,14 +13,29 @@ namespace braid::broker {
 
 using protocol::Instant;
 
-bool Session::may_take_request() const {
-  return !ending_ && !draining_ && replies_.in_flight() < kRequestsInFlightMax &&
-         replies_.queued_bytes() < kReplyBytesQueuedMax;
+bool Session::may_take_request() const { return !ending_ && !draining_ && has_pipeline_memory(); }
+
+// A session without memory has requests in flight, and their completion wakes it. It need not queue for the budget.
+bool Session::has_pipeline_memory() const {
+  const std::size_t bytes = replies_.memory_bytes();
+  if (bytes >= kPipelineBytesPerConnection || replies_.ready_memory_bytes() >= kReplyBytesQueuedMax) return false;
+  if (replies_.in_flight() < kShallowPipelineRequestsMax) return true;
+  const std::size_t others_bytes = pipeline_budget_->used_bytes() - pipeline_share_.bytes();
+  return others_bytes + 2 * bytes < pipeline_budget_->limit_bytes();
+}
+
+void Session::update_pipeline_share() {
+  pipeline_share_.become(replies_.in_flight() > kShallowPipelineRequestsMax ? replies_.memory_bytes() : 0);
+}
+
+bool Session::holds_scarce_pipeline_memory() const {
+  return pipeline_share_.bytes() > 0 && pipeline_budget_->used_bytes() > pipeline_budget_->limit_bytes() / 2;
 }
 
 bool Session::may_start(protocol::ByteView frame) const {
   if (holds_back_ || is_turn_over_) return false;
-  return replies_.unfulfilled() == 0 || (last_overlaps_ && dispatcher_.overlaps(frame));
+  return replies_.unfulfilled() == 0 ||
+         (pipelined_api_ != nullptr && pipelined_api_ == dispatcher_.pipelined_api(frame));
 }
 
 void Session::identify(ReplyAddress address, std::string listener, std::string host, std::uint16_t port) {
@@ -143,6 +158,7 @@ void Session::received_elsewhere(protocol::MutableBytes bytes, Instant now) {
 void Session::sent(std::size_t bytes, Instant now) {
   measured_bytes_ += bytes;
   if (replies_.sent(bytes, now) > 0) last_whole_at_ = now;
+  update_pipeline_share();
   resume(now);
 }
 
@@ -158,6 +174,7 @@ void Session::complete(ReplySlot slot, Completion completion, Instant now) {
   } else {
     replies_.skip(slot, now);
   }
+  update_pipeline_share();
   took_effect(slot);
   last_whole_at_ = now;
   if (sasl_) settle_login(now);
@@ -209,7 +226,7 @@ std::optional<Instant> Session::idle_since() const {
 }
 
 bool Session::is_blocked_by_parked_request(Instant now) const {
-  return frame_waits_ && replies_.unfulfilled() > 0 && !last_overlaps_ &&
+  return frame_waits_ && replies_.unfulfilled() > 0 && pipelined_api_ == nullptr &&
          now - last_whole_at_ >= kParkedHangupCheckAfter;
 }
 
@@ -260,7 +277,7 @@ std::size_t Session::handle_frames(protocol::MutableBytes bytes, Instant now) {
 void Session::handle_frame(protocol::MutableBytes frame, Instant now) {
   last_whole_at_ = now;
   if (requests_stream(frame)) return open_stream(frame, now);
-  last_overlaps_ = dispatcher_.overlaps(frame);
+  pipelined_api_ = dispatcher_.pipelined_api(frame);
   RequestTrack track = dispatcher_.track(frame);
   if (held_since_) track.queued = now - *std::exchange(held_since_, std::nullopt);
   const ReplySlot slot = replies_.reserve(track);
@@ -280,8 +297,11 @@ void Session::handle_frame(protocol::MutableBytes frame, Instant now) {
     replies_.skip(slot, handled_at);
   } else {
     replies_.handled(slot, handled_at);
-    if (std::get<Later>(answer).holds_back) holds_back_ = slot;
+    const Later& later = std::get<Later>(answer);
+    const bool is_unanswered = replies_.hold(slot, frame.size() + later.state_bytes);
+    if (is_unanswered && later.holds_back) holds_back_ = slot;
   }
+  update_pipeline_share();
 }
 
 void Session::end_at_bad_length(std::int32_t claimed_bytes) {

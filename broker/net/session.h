@@ -31,9 +31,9 @@ struct Ending {
 /// One client's dialogue without its socket: bytes come in, frames go through the dispatcher, replies stand in order to
 /// be sent. Pure; whoever owns the socket does what it says. One thread; settings and dispatcher outlive it.
 ///
-/// It takes no more input while kRequestsInFlightMax requests are unanswered or kReplyBytesQueuedMax bytes wait to be
-/// sent: that is how a slow reader is held back. Frames that came by then wait in its buffer. So does a frame behind an
-/// unanswered request, unless both overlap: requests take effect one after the other, as in Kafka.
+/// It takes no more input while its requests in flight or its unsent responses hold too much memory, which is how a
+/// slow reader is held back. Frames that have arrived by then wait in its buffer. So does a frame behind an unanswered
+/// request, unless both belong to the same pipelined API: requests take effect one after the other, as in Kafka.
 ///
 /// Received bytes that are kept count against the memory for requests of all connections. A frame that came in part is
 /// read on when memory for the whole of it was taken: then it can always come to its end.
@@ -45,7 +45,9 @@ class Session {
         frame_bytes_max_(settings.frame_bytes_max),
         last_whole_at_(now),
         replies_(dispatcher.counters()),
-        held_(dispatcher.request_bytes(), 0) {}
+        held_(dispatcher.request_bytes(), 0),
+        pipeline_budget_(dispatcher.pipeline_bytes()),
+        pipeline_share_(*pipeline_budget_, 0) {}
 
   /// Before the first byte comes: where completions are sent, and who the client is.
   void identify(ReplyAddress address, std::string listener, std::string host, std::uint16_t port);
@@ -86,6 +88,8 @@ class Session {
   bool wastes_memory(protocol::Instant now);
   /// While memory for answers is short: some wait for a client that takes them too slowly. Begins a new measure.
   bool takes_too_slowly(protocol::Instant now);
+  /// Whether it holds a part of the loop's memory for deep pipelines while less than half of that is left.
+  bool holds_scarce_pipeline_memory() const;
 
   /// Where to read them while a frame is incomplete; empty: anywhere, and then received_elsewhere().
   protocol::MutableBytes own_room();
@@ -132,6 +136,8 @@ class Session {
 
  private:
   bool may_take_request() const;
+  bool has_pipeline_memory() const;
+  void update_pipeline_share();
   bool may_start(protocol::ByteView frame) const;
   /// Handles whole frames at the front until it may not; returns the bytes used.
   std::size_t handle_frames(protocol::MutableBytes bytes, protocol::Instant now);
@@ -173,12 +179,14 @@ class Session {
   bool frame_waits_ = false;                     // in received_: a whole frame, or the start of one while muted
   std::optional<protocol::Instant> held_since_;  // the first of those
   std::optional<ReplySlot> holds_back_;          // a request that has not had its effect yet
-  bool last_overlaps_ = true;                    // the request that was started last
+  const ServedApi* pipelined_api_ = nullptr;     // of the last request that was started, if its API is pipelined
   std::size_t missing_bytes_ = 0;                // of the frame whose beginning is in received_
   std::size_t last_frame_bytes_ = 0;
   ReceiveBuffer received_;
   ReplyQueue replies_;
   ByteShare held_;
+  const std::shared_ptr<ByteBudget> pipeline_budget_;
+  ByteShare pipeline_share_;
   protocol::Instant granted_at_{};     // the memory of the frame that came in part, or looked at since
   std::size_t had_when_granted_ = 0;   // bytes of it
   protocol::Instant measured_from_{};  // how fast answers leave: since they began to wait, or the last measure

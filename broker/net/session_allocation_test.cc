@@ -147,8 +147,8 @@ TEST_F(SessionAllocations, AreNoneForAFetch) {
   EXPECT_LE(allocations, kByTheMegabyte) << "of " << kRounds << " requests";
 }
 
-std::unique_ptr<OwnedProduce>& last_produce() {
-  static std::unique_ptr<OwnedProduce> owned;
+std::optional<ProduceFrame>& last_produce() {
+  static std::optional<ProduceFrame> owned;
   return owned;
 }
 
@@ -156,7 +156,7 @@ TEST(SessionMemory, ABulkProduceTakesOverTheBufferThatItWasReadInto) {
   TestNode node;
   std::array apis{*find_served(served_apis(), 0)};
   apis[0].handler = [](RequestContext& context) -> protocol::Result<Answer> {
-    TRY(last_produce(), own_produce(context));
+    last_produce() = take_produce_frame(context, 0);
     return Answer(NoReply{});
   };
   Dispatcher dispatcher(apis, node.facts(), node.node());
@@ -173,7 +173,7 @@ TEST(SessionMemory, ABulkProduceTakesOverTheBufferThatItWasReadInto) {
     ASSERT_EQ(room.size(), frame.size() - head_bytes);
     std::ranges::copy(MutableBytes(frame).subspan(head_bytes), room.begin());
     session.received_in_room(room.size(), {});
-    ASSERT_NE(last_produce(), nullptr);
+    ASSERT_TRUE(last_produce());
     EXPECT_EQ(&last_produce()->body.back(), &room.back());
     EXPECT_EQ(session.buffered_bytes(), 0U);
     EXPECT_EQ(dispatcher.request_bytes().used_bytes(), frame.size());

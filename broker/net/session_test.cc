@@ -146,14 +146,15 @@ TEST_F(SessionTest, ReadsTheRestOfAFrameIntoItsOwnRoom) {
 }
 
 TEST_F(SessionTest, AnswersInTheOrderOfRequestsAndHoldsTheRestBack) {
-  constexpr std::uint32_t kCount = 100;
-  static_assert(kCount > kRequestsInFlightMax);
+  constexpr std::uint32_t kCount = 2000;
+  constexpr std::size_t kInFlightMax = kReplyBytesQueuedMax / (kReplyBytes + kRequestOverheadBytes) + 1;
+  static_assert(kCount > kInFlightMax);
   receive(requests(kCount));
-  EXPECT_EQ(session_.replies().in_flight(), kRequestsInFlightMax);
+  EXPECT_EQ(session_.replies().in_flight(), kInFlightMax);
   EXPECT_FALSE(session_.wants_input()) << "a client that does not read its answers is not read either";
   take(1);
   EXPECT_FALSE(session_.wants_input()) << "no answer has left whole";
-  while (take(33) > 0) EXPECT_LE(session_.replies().in_flight(), kRequestsInFlightMax);
+  while (take(33) > 0) EXPECT_LE(session_.replies().in_flight(), kInFlightMax);
   const std::vector<std::uint32_t> ids = answered();
   ASSERT_EQ(ids.size(), kCount);
   for (std::uint32_t i = 0; i < kCount; ++i) EXPECT_EQ(ids[i], i);
@@ -245,7 +246,7 @@ protocol::Result<Answer> start_and_hold_back(RequestContext& /*context*/) {
 
 TEST_F(SessionTest, StartsNothingBehindARequestThatHoldsBackUntilThatHadItsEffect) {
   ServedApi api = *find_served(served_apis(), 18);
-  api.overlaps = true;
+  api.is_pipelined = true;
   api.handler = start_and_hold_back;
   const std::array<ServedApi, 1> apis{api};
   Dispatcher dispatcher(apis, facts_, node_.node());
@@ -341,14 +342,14 @@ TEST_F(SessionMemoryTest, WastesMemoryWhereAFrameThatCameFastStops) {
 }
 
 TEST_F(SessionMemoryTest, WastesNothingWhileItIsNotRead) {
-  receive(session_, requests(100));
+  receive(session_, requests(2000));
   ASSERT_FALSE(session_.wants_input());
   now_ += milliseconds(3 * kShortMemoryGraceMs);
   EXPECT_FALSE(session_.wastes_memory(now_));
 }
 
 TEST_F(SessionMemoryTest, SeesAClientThatDoesNotTakeItsAnswers) {
-  for (int i = 0; i < 10; ++i) receive(requests(30));
+  for (int i = 0; i < 6; ++i) receive(requests(30));
   take(1);
   EXPECT_FALSE(session_.takes_too_slowly(now_ + milliseconds(kShortMemoryGraceMs + 1)))
       << "so few bytes are in nobody's way";

@@ -7,6 +7,7 @@
 
 #include "broker/partition/ack_queue.h"
 #include "broker/partition/deadlines.h"
+#include "broker/partition/pending_operations.h"
 #include "broker/runtime/age_clock.h"
 #include "broker/runtime/lane.h"
 #include "protocol/base/clock.h"
@@ -26,6 +27,7 @@ class LaneServices final : public Lane {
   /// The time by which producers and committed offsets expire.
   protocol::WallTime age_now() const { return age_clock_.now(); }
   Deadlines& deadlines() { return deadlines_; }
+  PendingOperations& pending() { return pending_; }
 
   /// Waits until any store has written or finished a task, so that what failed with not_yet can be retried.
   boost::asio::awaitable<void> moved();
@@ -42,6 +44,7 @@ class LaneServices final : public Lane {
   const protocol::Clock& clock_;
   const AgeClock age_clock_;
   Deadlines deadlines_;
+  PendingOperations pending_;
   std::function<void()> wake_writers_;
   std::vector<AckWaiter*> moved_waiters_;
   bool failed_ = false;

@@ -1,6 +1,6 @@
 # The program against raw sockets and as an operator meets it, with one loop and with several.
-set(everyday_with_one_loop disk frames kills waiting)  # ./dev full runs all tests with one loop too
-foreach(kind admin_scale altered bad_batches clock consumer_groups deployment dev disk frames freeing group_kills group_soak groups http isolation kills log_events overload partitions producers read_cost requests retries serve stop streams streams_groups telemetry waiting write_cost zero_copy)
+set(everyday_with_one_loop disk frames kills pipelining waiting)  # ./dev full runs all tests with one loop too
+foreach(kind admin_scale altered bad_batches clock consumer_groups deployment dev disk frames freeing group_kills group_soak groups http isolation kills log_events overload partitions pipelining producers read_cost requests retries serve stop streams streams_groups telemetry waiting write_cost zero_copy)
   set(python)
   if(kind STREQUAL "zero_copy")
     set(python SYSTEM_PYTHON)

@@ -101,23 +101,27 @@ bool is_offset_reset(RequestContext& context) {
   // Members commit all the time, so only the first two fields are read.
   protocol::Reader start(context.body);
   const bool is_flexible = context.head.api->flexible(context.version());
-  const std::string_view group_id =
-      is_flexible ? protocol::flexible_string(start, context.arena) : protocol::classic_string(start, context.arena);
+  static_cast<void>(is_flexible ? protocol::flexible_string(start, context.arena)
+                                : protocol::classic_string(start, context.arena));
   if (start.i32() >= 0) return false;
 
   std::shared_ptr<StandaloneCommits>& commits = context.client.standalone_commits;
   if (commits == nullptr) commits = std::make_shared<StandaloneCommits>();
-  const protocol::Instant now = context.node.clock.now();
-  if (!commits->is_consumer(group_id, now)) return true;
   protocol::Reader in(context.body);
   protocol::Arena arena;
   protocol::OffsetCommitRequest request;
-  if (protocol::decode(in, context.version(), arena, request).has_value()) commits->observe(request);
-  return !commits->is_consumer(group_id, now);
+  if (!commits->has_deferred() && protocol::decode(in, context.version(), arena, request).has_value() &&
+      commits->is_consumer_progress(request, context.node.clock.now()))
+    return false;
+  commits->defer();
+  return true;
 }
 
 void audit_offset_commit(AuditedExchange& exchange) {
   const auto request = exchange.request<protocol::OffsetCommitRequest>();
+  StandaloneCommits& commits = *exchange.standalone_commits();
+  commits.end_deferral();
+  if (commits.is_consumer_progress(request, exchange.node().clock.now())) return;
   const auto key_of = [](const auto& topic) { return std::pair(topic.name, topic.topic_id); };
   const auto results = results_by_partition(exchange.response<protocol::OffsetCommitResponse>().topics, key_of);
   audited_groups::PartitionEntries entries(exchange, request.group_id);
@@ -132,8 +136,7 @@ void audit_offset_commit(AuditedExchange& exchange) {
   }
   entries.record();
   // A reset that is retried until its group is empty must not count as a consumer's progress.
-  StandaloneCommits* const commits = exchange.standalone_commits();
-  if (has_committed && commits != nullptr) commits->observe(request);
+  if (has_committed) commits.observe(request);
 }
 
 void audit_offset_delete(AuditedExchange& exchange) {

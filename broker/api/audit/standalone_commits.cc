@@ -17,6 +17,12 @@ bool StandaloneCommits::is_consumer(std::string_view group_id, protocol::Instant
   return progress_commits_ >= kAuditedProgressCommitsMax;
 }
 
+bool StandaloneCommits::is_consumer_progress(const protocol::OffsetCommitRequest& request, protocol::Instant now) {
+  if (!is_consumer(request.group_id, now)) return false;
+  observe(request);
+  return is_consumer(request.group_id, now);
+}
+
 void StandaloneCommits::observe(const protocol::OffsetCommitRequest& request) {
   if (request.group_id != group_id_) return;  // a later request has named another group
   bool repeats = false;

@@ -18,13 +18,22 @@ class StandaloneCommits {
  public:
   /// Notes a commit to the group. Returns true if the connection counts as a consumer of it.
   bool is_consumer(std::string_view group_id, protocol::Instant now);
+  /// Whether the commit comes from a consumer, which still counts as one after it.
+  bool is_consumer_progress(const protocol::OffsetCommitRequest& request, protocol::Instant now);
   /// Takes a commit that has succeeded, or any commit of a consumer. After a rewind, the connection is no consumer.
   void observe(const protocol::OffsetCommitRequest& request);
+
+  /// Counts the commits that are judged only when they complete. While there are any, later commits must be judged
+  /// then too, so that pipelined commits are observed in order.
+  void defer() { ++deferred_count_; }
+  void end_deferral() { --deferred_count_; }
+  bool has_deferred() const { return deferred_count_ > 0; }
 
  private:
   std::string group_id_;
   protocol::Instant committed_at_;
   int progress_commits_ = 0;
+  std::size_t deferred_count_ = 0;
   std::map<std::size_t, std::int64_t> offsets_;  // by a hash of the partition
 };
 

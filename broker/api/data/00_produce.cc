@@ -1,143 +1,106 @@
-// Produce, key 0, versions 3-13 (0-2 are advertised and refused: older librdkafka switches compression off otherwise).
+// Produce, key 0, versions 3-13. Versions 0-2 are advertised but rejected, because older versions of librdkafka disable
+// compression without them.
 //
-// - Errors are per partition; one bad batch keeps no other from being stored. Exactly one batch a partition, judged as
-//   protocol/records/batch_validation says: nothing of a refused one is stored.
-// - A batch is stored as it came, offset and leader epoch stamped; only what Kafka itself rewrites is sealed anew: a
-//   wrong maximum of timestamps, LogAppendTime, and another codec where compression.type asks for one.
-// - Idempotent producers: one of the last five batches sent again is answered with its first offset; a gap is
-//   OUT_OF_ORDER_SEQUENCE_NUMBER, an older epoch INVALID_PRODUCER_EPOCH.
-// - acks 1 and -1 are answered when the high watermark has passed the records: they are on the disk (flush.mode=sync)
-//   or written (async). acks 0 has no answer; any error closes the connection. Others: INVALID_REQUIRED_ACKS.
-// - min.insync.replicas is capped at the number of replicas, as in Kafka, so a single replica always satisfies it.
-// - In a cluster, acks=1 waits for the leader's log only, and so does acks=all with replication.mode=async. Otherwise
-//   acks=all waits for the high watermark, also for a duplicate, and fails for each partition on its own:
-//   NOT_ENOUGH_REPLICAS before the append; NOT_ENOUGH_REPLICAS_AFTER_APPEND or REQUEST_TIMED_OUT after it.
-// - A broker that is not, or stops being, the writable leader: NOT_LEADER_OR_FOLLOWER, from 10 on with the leader.
-// - When the log has no room for now the request waits in the order of arrival, and its connection is not read on.
-// - A compressed batch above 64 KiB is checked by a worker; what comes behind it on its connection waits until it is
-//   appended, not until it is durable.
-// - A transactional batch without a transactional id is refused with the whole request. The first batch of a
-// transaction
-//   in a partition needs the coordinator's confirmation: up to 11 the partition must have been added (else
-//   INVALID_TXN_STATE, in 11 TRANSACTION_ABORTABLE), and from 12 on the broker adds it.
-// - 5 log start, also where it is refused what is in a batch, 7 zstd allowed, 8 record errors, 13 topic ids in place of
-//   names.
+// - Each partition has exactly one batch and its own result. Nothing of a rejected batch is stored, and it does not
+//   keep the request's other batches from being stored. protocol/records/batch_validation lists the rules.
+// - A batch is stored as it arrived, with its base offset and leader epoch set. As in Kafka, it is rewritten only for a
+//   wrong maximum timestamp, for LogAppendTime, and for the codec that compression.type demands.
+// - An idempotent producer that repeats one of its last five batches gets the original offset. A gap in its sequence is
+//   OUT_OF_ORDER_SEQUENCE_NUMBER, and an older epoch is INVALID_PRODUCER_EPOCH.
+// - With acks=1, the response waits until the leader has fsynced the batch (flush.mode=sync) or written it (async).
+//   With acks=all it waits for the high watermark, also for a duplicate, unless replication.mode is async. With acks=0
+//   there is no response, and any error closes the connection. Other values are INVALID_REQUIRED_ACKS.
+// - acks=all fails with NOT_ENOUGH_REPLICAS before the append, and with NOT_ENOUGH_REPLICAS_AFTER_APPEND or
+//   REQUEST_TIMED_OUT after it. As in Kafka, min.insync.replicas is capped at the number of replicas.
+// - A broker that is not the writable leader, or stops being it, returns NOT_LEADER_OR_FOLLOWER.
+// - The requests of a connection are appended in order, and none waits for the fsync or the replicas of an earlier one.
+//   While a log has no space, requests wait in arrival order.
+// - A transactional batch without a transactional id fails the whole request. The first batch of a transaction in a
+//   partition needs the coordinator's confirmation. Up to version 11 the producer must have added the partition, or it
+//   gets INVALID_TXN_STATE (TRANSACTION_ABORTABLE in version 11). From version 12 on, the broker adds it.
+// - Version 5 adds the log start offset, 7 allows zstd, 8 adds record errors, 10 adds the current leader, and 13
+//   replaces topic names with ids.
 #include "broker/api/handlers.h"
 
-#include <algorithm>
+#include <cstddef>
 #include <memory>
 #include <utility>
 
 #include "broker/api/data/produce_run.h"
-#include "broker/limits.h"
 #include "broker/partition/store_set.h"
 #include "broker/runtime/client_scheduler.h"
-#include "protocol/records/record_batch.h"
 
 namespace braid::broker {
 namespace {
 
-using protocol::ProduceRequest;
-
-/// Waits for room in the log.
-class ProduceInLine final : public RoomWaiter {
- public:
-  explicit ProduceInLine(std::unique_ptr<ProduceRun> run) : run_(std::move(run)) {}
-  StoreMask stores() const override { return run_->stores(); }
-  bool try_again() override { return run_->append(); }
-
- private:
-  const std::unique_ptr<ProduceRun> run_;
-};
-
-/// Lane: in the order of arrival.
-bool append_in_turn(StoreSet& stores, ProduceRun& run) {
-  return (stores.room_waiter_count() == 0 || !stores.room_is_awaited(run.stores())) && run.append();
+/// Returns false if the log has no space, or if earlier requests wait for space in it. Lane only.
+bool try_append(ProduceRun& run) {
+  const StoreSet& stores = run.node().stores;
+  const bool has_to_queue = stores.room_waiter_count() > 0 && stores.room_is_awaited(run.stores());
+  return !has_to_queue && run.append();
 }
 
-/// Whether a batch is too much work for a loop. What is no batch is found out quickly.
-bool is_heavy(const ProduceRequest& request) {
-  const auto heavy = [](const ProduceRequest::PartitionProduceData& data) {
-    if (!data.records || data.records->size() <= kCompressedOnLoopBytesMax) return false;
-    return protocol::RecordBatch(*data.records).codec() != protocol::Codec::kNone;
-  };
-  return std::ranges::any_of(request.topic_data,
-                             [&](const auto& topic) { return std::ranges::any_of(topic.partition_data, heavy); });
-}
-
-/// Reads only the first field, so that the request is decoded once, into the memory where it stays.
-bool names_a_transaction(const RequestContext& context) {
-  constexpr std::int16_t kCompactStringsFrom = 9;
-  protocol::Reader in(context.body);
-  return context.version() >= kCompactStringsFrom ? in.u8() != 0 : in.i16() >= 0;
-}
-
+/// Lane only.
 void append_or_wait(std::unique_ptr<ProduceRun> run) {
   StoreSet& stores = run->node().stores;
-  if (!append_in_turn(stores, *run)) stores.await_room(std::make_unique<ProduceInLine>(std::move(run)));
+  if (!try_append(*run)) stores.await_room(std::move(run));
 }
 
-boost::asio::awaitable<void> enlist_and_append(std::unique_ptr<ProduceRun> run, EffectNotice notice) {
-  co_await run->enlist();
+boost::asio::awaitable<void> verify_and_append(std::unique_ptr<ProduceRun> run, EffectNotice notice) {
+  if (run->has_transactional_id()) co_await run->verify_transaction();
   append_or_wait(std::move(run));
   notice.give();
 }
 
-/// Any thread. It is posted like the connection's earlier requests, so it cannot overtake them.
-void continue_in_steps(StoreSet& stores, std::unique_ptr<ProduceRun> checked, EffectNotice effect) {
-  post_for_client(stores.lane().loop(), [&stores, run = std::move(checked), notice = std::move(effect)]() mutable {
-    spawn_for_client(stores.lane().loop(), enlist_and_append(std::move(run), std::move(notice)));
+/// Any thread. The job is posted like those of the connection's earlier requests, so it cannot overtake them.
+void post_verify_and_append(std::unique_ptr<ProduceRun> run, EffectNotice notice) {
+  boost::asio::io_context& lane = run->node().lane.loop();
+  post_for_client(lane, [&lane, validated = std::move(run), effect = std::move(notice)]() mutable {
+    spawn_for_client(lane, verify_and_append(std::move(validated), std::move(effect)));
   });
 }
 
-/// On the lane's own loop, the request is appended from the receive buffer unless it has to wait.
-protocol::Result<Answer> produce_in_place(const RequestContext& context, const ProduceRequest& request) {
-  StoreSet& stores = context.node.stores;
-  ProduceRun run(context, request);
-  run.check(context.tools, context.client.permissions);
-  if (context.arena.exhausted()) return make_error_code(protocol::Errc::too_large);
-  if (append_in_turn(stores, run)) return Answer(Later{});
-  TRY_DO(run.keep(context));
-  stores.await_room(std::make_unique<ProduceInLine>(std::make_unique<ProduceRun>(std::move(run))));
-  return Answer(Later{});
+void validate_on_worker(const RequestContext& context, std::unique_ptr<ProduceRun> run) {
+  context.node.workers.run([unvalidated = std::move(run), permissions = context.client.permissions,
+                            notice = EffectNotice(context.address, context.slot)]() mutable {
+    thread_local LoopTools tools;
+    if (unvalidated->validate(tools, permissions)) post_verify_and_append(std::move(unvalidated), std::move(notice));
+  });
 }
 
-/// A request that waits for a worker or for its transaction coordinator holds back those behind it on its connection.
-protocol::Result<Answer> produce_handed_over(const RequestContext& context) {
-  StoreSet& stores = context.node.stores;
-  context.tools.copies->help();
-  TRY(std::unique_ptr<OwnedProduce> owned, own_produce(context));
-  const OwnedProduce& request = *owned;
-  auto run = std::make_unique<ProduceRun>(context, std::move(owned));
-  if (is_heavy(request.message)) {
-    context.node.workers.run([&stores, unchecked = std::move(run), permissions = context.client.permissions,
-                              notice = EffectNotice(context.address, context.slot)]() mutable {
-      thread_local LoopTools tools;
-      unchecked->check(tools, permissions);
-      continue_in_steps(stores, std::move(unchecked), std::move(notice));
-    });
-    return Answer(Later{.holds_back = true});
+/// A request that waits for a worker or its transaction coordinator holds back the later requests of its connection
+/// until it is appended, so that they cannot overtake it.
+Later start_produce(const RequestContext& context, std::unique_ptr<ProduceRun> run) {
+  if (run->needs_worker()) {
+    const Later later{.holds_back = true, .state_bytes = run->memory_bytes()};
+    run->take_frame(context);
+    validate_on_worker(context, std::move(run));
+    return later;
   }
-  run->check(context.tools, context.client.permissions);
-  if (request.arena.exhausted()) return make_error_code(protocol::Errc::too_large);
-  if (request.message.transactional_id) {
-    continue_in_steps(stores, std::move(run), EffectNotice(context.address, context.slot));
-    return Answer(Later{.holds_back = true});
+  if (!run->validate(context.tools, context.client.permissions)) return Later{};
+  const Later later{.holds_back = run->has_transactional_id(), .state_bytes = run->memory_bytes()};
+  if (run->has_transactional_id()) {
+    run->take_frame(context);
+    post_verify_and_append(std::move(run), EffectNotice(context.address, context.slot));
+  } else if (!context.node.lane.here()) {
+    run->take_frame(context);
+    post_for_client(context.node.lane.loop(), [moved = std::move(run)]() mutable { append_or_wait(std::move(moved)); });
+  } else if (!try_append(*run)) {  // On the lane's own loop, batches are appended straight from the receive buffer.
+    run->take_frame(context);
+    context.node.stores.await_room(std::move(run));
   }
-  post_for_client(stores.lane().loop(), [checked = std::move(run)]() mutable { append_or_wait(std::move(checked)); });
-  return Answer(Later{});
+  return later;
 }
 
 }  // namespace
 
 protocol::Result<Answer> answer_produce(RequestContext& context) {
-  if (context.node.lane.here() && !names_a_transaction(context)) {
-    ProduceRequest request;
-    protocol::Reader in(context.body);
-    TRY_DO(protocol::decode(in, context.version(), context.arena, request));
-    if (!is_heavy(request)) return produce_in_place(context, request);
-  }
-  return produce_handed_over(context);
+  if (!context.node.lane.here()) context.tools.copies->help();
+  protocol::ProduceRequest request;
+  protocol::Reader in(context.body);
+  TRY_DO(protocol::decode(in, context.version(), context.arena, request));
+  if (!ProduceRun::fits_in_memory(request)) return make_error_code(protocol::Errc::too_large);
+  return Answer(start_produce(context, std::make_unique<ProduceRun>(context, request)));
 }
 
 }  // namespace braid::broker

@@ -1,136 +1,128 @@
-// Answers that wait for the log: they come when it is durable, or with an error when that takes too long; and the sync
-// that flush.ms asks for.
-#include "broker/api/held_reply.h"
+// A Produce response that waits for space in the log or for its fsync keeps the result of each partition.
+#include "broker/api/data/pending_produce.h"
 
 #include <gtest/gtest.h>
 
 #include <array>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/executor_work_guard.hpp>
-#include <chrono>
-#include <utility>
+#include <cstdint>
+#include <string>
+#include <variant>
 #include <vector>
 
-#include "broker/api/data/produce_run.h"
 #include "broker/partition/hosted_store.h"
-#include "broker/runtime/system_clock.h"
+#include "broker/testing/narrow_store.h"
 #include "broker/testing/test_requests.h"
 #include "protocol/messages/00_produce.h"
-#include "storage/testing/memory_store.h"
 
-namespace braid::broker::held_reply_test {
+namespace braid::broker::pending_produce_test {
 namespace {
 
 using protocol::ErrorCode;
-using storage::LogPosition;
-using storage::Offset;
-
-class Answers final : public ReplySink {
- public:
-  void complete(ReplySlot, Completion completion) override { all.push_back(std::move(completion)); }
-  void took_effect(ReplySlot /*slot*/) override {}
-  std::vector<Completion> all;
-};
+using protocol::ProduceRequest;
 
 constexpr std::int16_t kVersion = 9;
 
-ReplyHead head() { return {protocol::find_api(0), kVersion, 7}; }
-
-/// An answer for two partitions, of which the first has an error.
-Reply answer_of_two() {
-  std::array<protocol::ProduceResponse::PartitionProduceResponse, 2> partitions;
-  partitions[0].error_code = ErrorCode::kInvalidRecord;
-  partitions[1].index = 1;
-  partitions[1].base_offset = 5;
-  protocol::ProduceResponse::TopicProduceResponse topic;
-  topic.name = "t";
-  topic.partition_responses = partitions;
-  protocol::ProduceResponse response;
-  response.responses = {&topic, 1};
-  return make_reply(head(), response);
-}
-
-std::vector<ErrorCode> errors_in(const Completion& completion) {
-  const protocol::Bytes bytes = joined(std::get<Reply>(completion));
-  protocol::Arena arena;
-  protocol::Reader in(protocol::ByteView(bytes).subspan(reply_header_bytes(head())));
-  protocol::ProduceResponse response;
-  protocol::check(protocol::decode(in, kVersion, arena, response).has_value(), "the answer is one");
-  std::vector<ErrorCode> errors;
-  for (const auto& partition : response.responses[0].partition_responses) errors.push_back(partition.error_code);
-  return errors;
-}
-
-/// A store that has no threads until it is started: nothing becomes durable.
-class HeldReplyTest : public testing::Test {
+class PendingProduceTest : public testing::Test {
  protected:
-  HeldReplyTest()
-      : lane_(loop_, clock_), stores_(lane_, {store_}, 1000, [] {}), answers_(std::make_shared<Answers>()) {}
-
-  LogPosition create(std::uint64_t id) {
-    const storage::PartitionSpec spec{
-        .topic = protocol::uuid_from_halves(1, id), .name = "t", .queue = {}, .start = {}};
-    return *registry_.create(stores_.metadata_store(), spec, settings_);
-  }
-  void wait_for(LogPosition position, std::int32_t timeout_ms) {
-    HeldReply& held =
-        HeldReply::hold(ReplyPromise({answers_, &loop_}, ReplySlot{0}), head(), answer_of_two(), kProduceInstead, 1);
-    lane_.deadlines().add(held, clock_.now() + std::chrono::milliseconds(timeout_ms));
-    stores_.metadata_store().await(storage::Durability::kSynced, position, held);
-  }
-  template <class Done>
-  void run_until(Done done) {
-    while (!done()) loop_.run_one();
+  void SetUp() override {
+    create_topic(node_, "compacted", 1, {{"cleanup.policy", "compact"}});
+    create_topic(node_, "t");
   }
 
-  boost::asio::io_context loop_;
-  boost::asio::executor_work_guard<boost::asio::io_context::executor_type> has_work_{loop_.get_executor()};
-  SystemClock clock_;
-  storage::MemoryStore store_;
-  LaneServices lane_;
-  StoreSet stores_;
-  PartitionRegistry registry_{stores_};
-  std::shared_ptr<Answers> answers_;
-  std::shared_ptr<TopicSettings> settings_ = std::make_shared<TopicSettings>();
+  /// Sends two records without keys to both topics. The compacted one rejects each of them.
+  std::uint64_t send_to_both(std::int32_t timeout_ms) {
+    const protocol::Bytes batch = batch_of_values({"a", "b"});
+    const ProduceRequest::PartitionProduceData partition{.index = 0, .records = protocol::ByteView(batch)};
+    const std::array<ProduceRequest::TopicProduceData, 2> topics{
+        {{.name = "compacted", .partition_data = {&partition, 1}}, {.name = "t", .partition_data = {&partition, 1}}}};
+    return node_.send(frame_of(ProduceRequest{.acks = -1, .timeout_ms = timeout_ms, .topic_data = topics}, kVersion));
+  }
+
+  /// Waits for the response to send_to_both(), and compares it with the result that is expected for the valid batch.
+  void expect_response(std::uint64_t request, ErrorCode error, std::int64_t base_offset) {
+    node_.run_until([&] { return node_.waiting_answers() > 0; });
+    const protocol::Bytes bytes = joined(std::get<Reply>(node_.take_answer(request).value()));
+    protocol::Reader in(protocol::ByteView(bytes).subspan(reply_header_bytes({protocol::find_api(0), kVersion, 0})));
+    protocol::Arena arena;
+    protocol::ProduceResponse response;
+    ASSERT_TRUE(protocol::decode(in, kVersion, arena, response).has_value());
+    ASSERT_EQ(response.responses.size(), 2U);
+
+    EXPECT_EQ(response.responses[0].name, "compacted");
+    const PartitionProduceResult& rejected = response.responses[0].partition_responses[0];
+    EXPECT_EQ(rejected.error_code, ErrorCode::kInvalidRecord);
+    EXPECT_NE(rejected.error_message.value_or(""), "");
+    ASSERT_EQ(rejected.record_errors.size(), 2U);
+    EXPECT_EQ(rejected.record_errors[1].batch_index, 1);
+    EXPECT_NE(rejected.record_errors[1].batch_index_error_message.value_or("").find("key"), std::string::npos);
+
+    EXPECT_EQ(response.responses[1].name, "t");
+    EXPECT_EQ(response.responses[1].partition_responses[0].error_code, error);
+    EXPECT_EQ(response.responses[1].partition_responses[0].base_offset, base_offset);
+  }
+
+  void stall_disk() { store_.stuck_at = store_.progress().synced.value; }
+  void resume_disk() {
+    store_.stuck_at = -1;
+    node_.node().stores.metadata_store().tell_writer_soon();
+  }
+  std::size_t pending_count() { return node_.node().lane.pending().size(); }
+
+  NarrowStore store_;
+  TestNode node_{{}, &store_};
 };
 
-TEST_F(HeldReplyTest, TimesOutWhereThereWasNoErrorAndAnswersOnce) {
-  wait_for(create(1), 10);
-  EXPECT_TRUE(answers_->all.empty());
-  run_until([&] { return !answers_->all.empty(); });
-  EXPECT_EQ(errors_in(answers_->all[0]), (std::vector{ErrorCode::kInvalidRecord, ErrorCode::kRequestTimedOut}));
-  stores_.metadata_store().start();
-  bool reached = false;
-  const LogPosition later = create(2);
-  boost::asio::co_spawn(loop_, stores_.metadata_store().reached(storage::Durability::kSynced, later),
-                        [&](const std::exception_ptr&, bool good) { reached = good; });
-  run_until([&] { return reached; });
-  EXPECT_EQ(answers_->all.size(), 1U);
-  stores_.stop();
+TEST_F(PendingProduceTest, RespondsWhenTheLogIsDurable) {
+  stall_disk();
+  const std::uint64_t request = send_to_both(600'000);
+  node_.run_until([&] { return pending_count() == 1; });
+  EXPECT_EQ(node_.waiting_answers(), 0U);
+  EXPECT_EQ(node_.node().request_bytes.used_bytes(), 0U) << "the frame is not kept";
+  resume_disk();
+  expect_response(request, ErrorCode::kNone, 0);
+  EXPECT_EQ(pending_count(), 0U);
 }
 
-TEST_F(HeldReplyTest, IsAnsweredInTimeWhenTheLogIsDurable) {
-  wait_for(create(1), 600'000);
-  stores_.metadata_store().start();
-  run_until([&] { return !answers_->all.empty(); });
-  EXPECT_EQ(errors_in(answers_->all[0]), (std::vector{ErrorCode::kInvalidRecord, ErrorCode::kNone}));
-  stores_.stop();
+TEST_F(PendingProduceTest, TimesOutOnlyThePartitionsThatWaitAndRespondsOnce) {
+  stall_disk();
+  expect_response(send_to_both(1), ErrorCode::kRequestTimedOut, -1);
+  EXPECT_EQ(pending_count(), 1U) << "the log still refers to it";
+  resume_disk();
+  node_.run_until([&] { return pending_count() == 0; });
+  EXPECT_EQ(node_.waiting_answers(), 0U);
 }
 
-TEST_F(HeldReplyTest, AnEarlierPlaceInTheLogIsAwaitedBehindALaterOne) {
-  const LogPosition earlier = create(1);
-  const LogPosition later = create(2);
-  wait_for(later, 600'000);
-  bool reached = false;
-  boost::asio::co_spawn(loop_, stores_.metadata_store().reached(storage::Durability::kSynced, earlier),
-                        [&](const std::exception_ptr&, bool good) { reached = good; });
-  loop_.run_one();
-  EXPECT_FALSE(reached);
-  stores_.metadata_store().start();
-  run_until([&] { return reached; });
-  EXPECT_EQ(answers_->all.size(), 1U);
-  stores_.stop();
+TEST_F(PendingProduceTest, KeepsRecordErrorsWhileTheRequestWaitsForSpace) {
+  store_.refusal = storage::StorageErrc::not_yet;
+  const std::uint64_t request = send_to_both(600'000);
+  StoreSet& stores = node_.node().stores;
+  node_.run_until([&] { return stores.room_waiter_count() == 1; });
+  store_.refusal.reset();
+  stores.retry_room_waiters();
+  expect_response(request, ErrorCode::kNone, 0);
+  EXPECT_EQ(node_.node().request_bytes.used_bytes(), 0U);
+}
+
+struct CountingWaiter final : AckWaiter {
+  void acknowledged(bool reached) override { count += reached ? 1 : 0; }
+  int count = 0;
+};
+
+TEST_F(PendingProduceTest, AnEarlierPositionIsAwaitedBehindALaterOne) {
+  HostedStore& store = node_.node().stores.metadata_store();
+  stall_disk();
+  send_to_both(600'000);
+  node_.run_until([&] { return pending_count() == 1; });
+  const storage::LogPosition earlier = store.appended_end();
+  send_to_both(600'000);
+  node_.run_until([&] { return pending_count() == 2; });
+  CountingWaiter waiter;
+  store.await(storage::Durability::kSynced, earlier, waiter);
+  EXPECT_EQ(waiter.count, 0);
+  resume_disk();
+  node_.run_until([&] { return waiter.count == 1; });
+  EXPECT_EQ(node_.waiting_answers(), 2U);
 }
 
 }  // namespace
-}  // namespace braid::broker::held_reply_test
+}  // namespace braid::broker::pending_produce_test

@@ -12,19 +12,36 @@
 //   back as they were sent. retention_time_ms (2-4), if it is not negative, is in place of offsets.retention.minutes.
 // - Answered when it is durable; offsets.commit.timeout.ms after it was written COORDINATOR_NOT_AVAILABLE, though it
 //   may stand.
+// - The commits of a connection take effect in order, and none waits for the fsync or the replicas of an earlier one.
 #include "broker/api/handlers.h"
 
 #include <algorithm>
+#include <cstddef>
+#include <list>
 #include <memory>
+#include <optional>
+#include <string>
 #include <utility>
-#include <vector>
 
 #include "broker/api/groups/commit_results.h"
-#include "broker/api/later.h"
-#include "protocol/base/recycled_memory.h"
+#include "broker/api/topic_results.h"
+#include "broker/partition/pending_operations.h"
+#include "broker/runtime/client_scheduler.h"
+#include "protocol/base/limits.h"
 #include "protocol/messages/08_offset_commit.h"
 
 namespace braid::broker {
+
+/// The commits of one connection that wait until their group's log can take them, in order. Lane only.
+struct CommitBacklog {
+  struct Entry {
+    std::unique_ptr<KeptRequest<protocol::OffsetCommitRequest>> request;
+    protocol::Instant deadline;
+  };
+
+  std::list<Entry> entries;
+};
+
 namespace {
 
 using protocol::ErrorCode;
@@ -33,57 +50,52 @@ using protocol::OffsetCommitResponse;
 
 namespace offset_commit_api {
 
-using ToldTopic = OffsetCommitResponse::Topic;
-using ToldPartition = OffsetCommitResponse::Partition;
+using KeptCommit = KeptRequest<OffsetCommitRequest>;
 using Results = CommitResults<OffsetCommitRequest, OffsetCommitResponse>;
 
 constexpr std::int16_t kMemberEpochsFrom = 9;
 constexpr std::int16_t kTopicIdsFrom = 10;
 
-/// The same response, with `error` for the partitions that had none.
-Reply with_error(const ReplyHead& head, const Reply& reply, ErrorCode error) {
-  protocol::Arena arena;
-  auto response = read_reply<OffsetCommitResponse>(head, reply, arena);
-  const auto topics = arena.array<ToldTopic>(response.topics.size());
-  std::ranges::copy(response.topics, topics.begin());
-  for (ToldTopic& topic : topics) {
-    const auto partitions = arena.array<ToldPartition>(topic.partitions.size());
-    std::ranges::copy(topic.partitions, partitions.begin());
-    for (ToldPartition& partition : partitions)
-      if (partition.error_code == ErrorCode::kNone) partition.error_code = error;
-    topic.partitions = partitions;
-  }
-  response.topics = topics;
-  return make_reply(head, response);
-}
-
-/// An encoded response that waits for the commit of its records, so that the request need not be kept. It deletes
-/// itself.
-class PendingResponse final : public CommitWaiter, public Deadline {
+/// A response that waits until its records are below the high watermark. The request is not kept.
+class PendingCommit final : public PendingOperation, public CommitWaiter, public Deadline {
  public:
-  PendingResponse(ReplyPromise promise, const ReplyHead& head, Reply reply)
-      : promise_(std::move(promise)), head_(head), reply_(std::move(reply)) {}
-
-  static void* operator new(std::size_t bytes) { return protocol::take_recycled(bytes); }
-  static void operator delete(void* block, std::size_t bytes) noexcept { protocol::give_recycled(block, bytes); }
+  PendingCommit(PendingOperations& owner, ReplyPromise promise, const ReplyHead& head,
+                const OffsetCommitResponse& response)
+      : owner_(owner),
+        promise_(std::move(promise)),
+        head_(head),
+        results_(response.topics, &OffsetCommitResponse::Topic::partitions) {
+    auto next = results_.partitions().begin();
+    for (const auto& topic : response.topics) next = std::ranges::copy(topic.partitions, next).out;
+  }
 
   void committed(const boost::system::error_code& error) override { finish(coordinator_error(error)); }
   void passed() override { finish(ErrorCode::kCoordinatorNotAvailable); }
 
  private:
   void finish(ErrorCode error) {
-    const std::unique_ptr<PendingResponse> self(this);
-    promise_.complete(error == ErrorCode::kNone ? std::move(reply_) : with_error(head_, reply_, error));
+    for (OffsetCommitResponse::Partition& result : results_.partitions())
+      if (result.error_code == ErrorCode::kNone) result.error_code = error;
+    OffsetCommitResponse response;
+    response.topics = results_.topics();
+    promise_.complete(make_reply(head_, response));
+    owner_.remove(*this);
   }
 
+  PendingOperations& owner_;
   ReplyPromise promise_;
   const ReplyHead head_;
-  Reply reply_;
+  TopicResults<OffsetCommitResponse::Topic, OffsetCommitResponse::Partition> results_;
 };
 
 /// Nothing of the request is used afterwards.
 void commit(Node& node, const GroupCoordinator::Access& access, const ReplyHead& head, ReplyPromise promise,
             const OffsetCommitRequest& asked, const Permissions& permissions, protocol::Arena& arena) {
+  if (!permissions.authorize(AclOperation::kRead, group_resource(asked.group_id))) {
+    const OffsetCommitResponse denial = Results::failed(asked, ErrorCode::kGroupAuthorizationFailed, arena);
+    return promise.complete(arena.exhausted() ? Refusal{std::string(kRequestTooLarge)}
+                                              : Completion(make_reply(head, denial)));
+  }
   const auto image = node.metadata.image();
   Results results(asked, arena);
   CommitQuestion question;
@@ -100,35 +112,72 @@ void commit(Node& node, const GroupCoordinator::Access& access, const ReplyHead&
   GroupOutcome outcome;
   results.set(access.log->machine().commit(question, node.groups.time(), outcome));
   access.log->write(std::move(outcome));
-  auto& pending = *new PendingResponse(std::move(promise), head, make_reply(head, results.finish()));
+  PendingOperations& owner = node.lane.pending();
+  PendingCommit& pending =
+      owner.add(std::make_unique<PendingCommit>(owner, std::move(promise), head, results.finish()));
   node.lane.deadlines().add(pending, node.groups.deadline());
   access.log->await_committed(pending);
 }
 
-/// A copy of the request waits until its group's log can take a question.
-boost::asio::awaitable<void> commit_later(Node& node, std::unique_ptr<KeptRequest<OffsetCommitRequest>> request) {
-  if (!request->client.permissions.authorize(AclOperation::kRead, group_resource(request->message.group_id)))
-    co_return request->reply(Results::failed(request->message, ErrorCode::kGroupAuthorizationFailed, request->arena));
-  const GroupCoordinator::Access access =
-      co_await node.groups.access(request->message.group_id, node.groups.deadline());
-  commit(node, access, request->head, std::move(request->promise), request->message, request->client.permissions,
-         request->arena);
+void commit_kept(Node& node, const GroupCoordinator::Access& access, KeptCommit& request) {
+  commit(node, access, request.head, std::move(request.promise), request.message, request.client.permissions,
+         request.arena);
+}
+
+/// The group's log, unless the commit has to wait for it or for an earlier commit of its connection. Lane only.
+std::optional<GroupCoordinator::Access> access_in_order(Node& node, const CommitBacklog& backlog,
+                                                        const OffsetCommitRequest& request) {
+  return backlog.entries.empty() ? node.groups.access_now(request.group_id) : std::nullopt;
+}
+
+boost::asio::awaitable<void> work_off(Node& node, std::shared_ptr<CommitBacklog> backlog) {
+  while (!backlog->entries.empty()) {
+    const CommitBacklog::Entry& first = backlog->entries.front();
+    const GroupCoordinator::Access access =
+        co_await node.groups.access(first.request->message.group_id, first.deadline);
+    commit_kept(node, access, *first.request);
+    backlog->entries.pop_front();
+  }
+}
+
+/// Lane only.
+void commit_or_queue(Node& node, std::unique_ptr<KeptCommit> request) {
+  // A queued request must not keep its own backlog alive.
+  const std::shared_ptr<CommitBacklog> backlog = std::move(request->client.commit_backlog);
+  if (const auto access = access_in_order(node, *backlog, request->message))
+    return commit_kept(node, *access, *request);
+  backlog->entries.push_back({std::move(request), node.groups.deadline()});
+  if (backlog->entries.size() == 1) spawn_for_client(node.lane.loop(), work_off(node, backlog));
 }
 
 }  // namespace offset_commit_api
 }  // namespace
 
 protocol::Result<Answer> answer_offset_commit(RequestContext& context) {
-  if (!context.node.lane.here()) return answer_later<OffsetCommitRequest>(context, offset_commit_api::commit_later);
-  OffsetCommitRequest request;
-  protocol::Reader in(context.body);
-  TRY_DO(protocol::decode(in, context.version(), context.arena, request));
-  const auto access = context.node.groups.access_now(request.group_id);
-  if (!access || !context.client.permissions.allows(AclOperation::kRead, group_resource(request.group_id)))
-    return answer_later<OffsetCommitRequest>(context, offset_commit_api::commit_later);
-  offset_commit_api::commit(context.node, *access, context.head, context.promise(), request, context.client.permissions,
-                            context.arena);
-  return Answer(Later{});
+  using offset_commit_api::KeptCommit;
+  Node& node = context.node;
+  std::shared_ptr<CommitBacklog>& backlog = context.client.commit_backlog;
+  if (backlog == nullptr) backlog = std::make_shared<CommitBacklog>();
+  if (node.lane.here()) {
+    OffsetCommitRequest request;
+    protocol::Reader in(context.body);
+    TRY_DO(protocol::decode(in, context.version(), context.arena, request));
+    if (const auto access = offset_commit_api::access_in_order(node, *backlog, request)) {
+      offset_commit_api::commit(node, *access, context.head, context.promise(), request, context.client.permissions,
+                                context.arena);
+      return Answer(Later{.state_bytes = context.arena.used_bytes()});
+    }
+  }
+  TRY(std::unique_ptr<KeptCommit> kept, keep<OffsetCommitRequest>(context));
+  const Later later{.state_bytes = sizeof(KeptCommit) + protocol::kArenaFirstChunkBytes + kept->arena.used_bytes()};
+  if (node.lane.here()) {
+    offset_commit_api::commit_or_queue(node, std::move(kept));
+  } else {
+    post_for_client(node.lane.loop(), [&node, moved = std::move(kept)]() mutable {
+      offset_commit_api::commit_or_queue(node, std::move(moved));
+    });
+  }
+  return Answer(later);
 }
 
 }  // namespace braid::broker

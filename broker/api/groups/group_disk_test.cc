@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <boost/asio/post.hpp>
 #include <cerrno>
 #include <initializer_list>
 
@@ -110,6 +111,25 @@ TEST(GroupDisk, ACommitWithoutRoomWaitsAndThoseBehindIt) {
   node.answer();
   node.answer();
   EXPECT_EQ(fetch(node).offset, 2);
+}
+
+TEST(GroupDisk, PipelinedCommitsKeepTheirOrderWhileTheLogHasNoSpace) {
+  NarrowStore store;
+  GroupNode node(kQuick, &store);
+  node.find_coordinator();
+  create_topic(node, "t");
+  store.refusal = storage::StorageErrc::not_yet;
+  for (const std::int64_t offset : {1, 2, 3}) send_commit(node, offset);
+  bool all_started = false;
+  boost::asio::post(node.node().lane.loop(), [&] { all_started = true; });
+  node.run_until([&] { return all_started; });
+  store.refusal.reset();
+  node.node().lane.wake_moved();
+  node.run_until([&] { return !node.log_of_g().decision_waits(); });
+  send_commit(node, 4);  // the log is free again, and two earlier commits have yet to notice
+  for (int i = 0; i < 4; ++i) node.answer();
+  EXPECT_EQ(fetch(node).offset, 4);
+  EXPECT_EQ(node.node().lane.pending().size(), 0U);
 }
 
 TEST(GroupDisk, WhileTheDiskIsFullNobodyWaitsBehindTheFirst) {
