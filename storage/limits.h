@@ -115,8 +115,8 @@ inline constexpr std::size_t kOpenLogFilesMax = 16;
 /// its calls. Below it its units go into the checkpoint, 10,000 queues 40 MiB at most.
 inline constexpr std::size_t kQueueMemoryBytes = 4096;
 
-/// Full queues are written out in rounds, when so much was added to all queues together: each write-out ends with a
-/// sync of the file system, which holds up the log's own for some milliseconds. 200,000 batches, 8 % of a loaded
+/// Full queues are written out in rounds, when so much was added to all queues together: each write-out commits the
+/// file system's journal, which holds up the log's fsync for some milliseconds. 200,000 batches, 8 % of a loaded
 /// broker's memory.
 inline constexpr std::size_t kQueueRoundBytes = std::size_t{8} << 20;
 

@@ -132,7 +132,7 @@ TEST_F(AutomaticRelocation, DiscardsItsCopiesWhenAnotherJobsSyncFails) {
   interleave(9);
   disk.observe([this](const MemoryCall& call) {
     if (call.operation == Operation::kWrite && call.path.starts_with(kRelocatedDirectory))
-      shared.failures = {1, 1, file_error(EIO)};
+      shared.failures = {1, file_error(EIO)};
   });
   world.clean(1000);
   EXPECT_EQ(world.counters().errors, 1);

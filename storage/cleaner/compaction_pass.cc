@@ -142,7 +142,7 @@ Result<Work> CompactionPass::copy(const protocol::RecordBatch& batch, std::int64
 Result<void> CompactionPass::replace_range() {
   const PartitionKey key = partition_.entry.key;
   TRY(const std::vector<RelocatedSegment> written, range_->writer.finish());
-  if (!written.empty()) TRY_DO(access_.store().relocated_files().sync(key, written));
+  if (!written.empty()) TRY_DO(access_.store().relocated_files().sync(relocated_paths(key, written)));
   TRY_DO(range_->watch.verify());
   TRY_DO(access_.change_each(1, [&](std::size_t) { return commit(written); }));
   access_.counters().compaction_written_bytes += range_->writer.written_bytes();

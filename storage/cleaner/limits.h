@@ -35,8 +35,6 @@ inline constexpr std::int64_t kCleanerStepMs = 500;
 inline constexpr std::size_t kRelocatedPerCommit = 2048;
 /// A plan includes no further files once it has this much to move, so that it is soon based on a new survey.
 inline constexpr std::int64_t kRelocatedBytesPerRound = std::int64_t{2} << 30;
-/// With more partitions in one commit, one sync of the file system replaces the fsyncs of each.
-inline constexpr std::size_t kRelocatedSyncedSinglyMax = 32;
 
 /// The least memory for keys, whatever is configured: each pass rewrites the partition.
 inline constexpr std::int64_t kCompactionKeyBytesMin = std::int64_t{64} << 10;

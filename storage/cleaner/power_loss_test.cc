@@ -153,6 +153,17 @@ TEST_P(CleanerFaults, ThePowerLossTestNoticesAMissingDirectorySync) {
   EXPECT_GT(failures.size(), 0);
 }
 
+TEST_P(CleanerFaults, ThePowerLossTestNoticesACatalogEntryBeforeTheFsyncOfItsSegments) {
+  create_topics();
+  disk.tell({.sync = true, .below = kRelocatedDirectory});
+  testing::TestPartResultArray failures;
+  {
+    const testing::ScopedFakeTestPartResultReporter intercept(&failures);
+    run_with_power_losses(1, [&] { return failures.size() > 0; });
+  }
+  EXPECT_GT(failures.size(), 0);
+}
+
 TEST_P(CleanerFaults, AFailureOfAnyCallOnSegmentsIsReportedAndRetried) {
   create_topics();
   load(0);

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "protocol/base/check.h"
-#include "storage/cleaner/limits.h"
+#include "storage/env/file_syncs.h"
 #include "storage/relocation/relocated_writer.h"
 
 namespace braid::storage {
@@ -61,13 +61,13 @@ Result<Work> RelocationRun::copy(PartitionMove& move) {
 }
 
 Result<void> RelocationRun::sync_segments() {
-  if (copies_.size() > kRelocatedSyncedSinglyMax) return watch_.sync_all();
+  PathSet paths;
   for (const Copy& each : copies_) {
     const RelocationEntry& before = each.partition.entry;
     const auto written = std::span(each.segments).subspan(std::max<std::size_t>(before.segments.size(), 1) - 1);
-    TRY_DO(access_.store().relocated_files().sync(before.key, written));
+    paths.merge(relocated_paths(before.key, written));
   }
-  return protocol::ok();
+  return access_.store().relocated_files().sync(paths);
 }
 
 Result<void> RelocationRun::commit() {

@@ -1,5 +1,7 @@
 #include <gtest/gtest.h>
 
+#include <map>
+
 #include "protocol/testing/document_example.h"
 #include "storage/testing/cleaned_store.h"
 
@@ -74,15 +76,22 @@ TEST_P(Relocation, ByAgeKeepsEpochsTimesAndRetention) {
   }
 }
 
-TEST_P(Relocation, ManyPartitionsShareOneSyncAndSurviveAPowerLoss) {
-  constexpr int kTopics = kRelocatedSyncedSinglyMax + 1;
+TEST_P(Relocation, ManyPartitionsFsyncEachFileOnceAndSurviveAPowerLoss) {
+  constexpr int kTopics = 40;
   for (int topic = 0; topic < kTopics; ++topic) {
     world.create(topic, {{.relocate_after_ms = 0}});
     fill(topic, 1, 10);
   }
-  const std::uint64_t syncs = disk.calls(Operation::kSync);
+  std::map<Operation, int> calls;
+  disk.observe([&](const MemoryCall& call) {
+    if (!call.path.starts_with(kRelocatedDirectory)) return;
+    EXPECT_FALSE(call.operation == Operation::kWrite && calls[Operation::kSync] > 0) << "all writes come first";
+    ++calls[call.operation];
+  });
   world.clean();
-  EXPECT_LT(disk.calls(Operation::kSync) - syncs, kRelocatedSyncedSinglyMax);
+  EXPECT_EQ(calls[Operation::kSync], 3 * kTopics);
+  EXPECT_EQ(calls[Operation::kSyncDirectory], kTopics + 1);
+  disk.observe({});
   disk.restart({CutVariant::kDropUnsynced});
   restart();
   for (int topic = 0; topic < kTopics; ++topic) {

@@ -28,7 +28,6 @@ class CountedReads final : public PassingFileSystem {
     if (!path.starts_with("commitlog/")) return file;
     return std::make_unique<Counted>(std::move(file), log_bytes);
   }
-  Result<void> sync_all() override { return protocol::ok(); }  // it would wait for all other programs' data
 
   std::int64_t log_bytes = 0;
 

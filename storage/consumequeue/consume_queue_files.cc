@@ -74,8 +74,8 @@ ConsumeQueueFiles::ConsumeQueueFiles(FileSystem& files, OpenFiles& open_files, s
     : files_(files),
       open_files_(open_files),
       directory_(std::move(directory)),
-      topics_(files, directory_),
-      compact_(files, open_files, directory_),
+      topics_(files_, directory_),
+      compact_(files_, open_files, directory_),
       buffer_(kBufferUnits * kQueueUnitBytes) {}
 
 Result<void> ConsumeQueueFiles::write(const QueueName& name, const QueueWrite& units) {
@@ -277,6 +277,7 @@ Result<void> ConsumeQueueFiles::own_directory(const QueueName& name) {
     TRY_DO(remove_topic(name.topic));
     TRY_DO(topics_.make(name.topic, name.topic_id));
   }
+  files_.add(topics_.id_path(name.topic));  // a killed process may have written it without an fsync
   owned_topic_ = name.topic;
   owned_id_ = name.topic_id;
   return protocol::ok();

@@ -18,6 +18,7 @@
 #include "storage/consumequeue/topic_directory.h"
 #include "storage/env/file_system.h"
 #include "storage/env/open_files.h"
+#include "storage/env/sync_tracker.h"
 #include "storage/types.h"
 
 namespace braid::storage {
@@ -34,8 +35,8 @@ struct QueueScan {
 /// read.
 ///
 /// Reads: any thread. Everything else: maintenance, one call at a time, and only for what the log is synced beyond.
-/// Nothing is durable before FileSystem::sync_all (a sync a queue would cost more than all the rest). Errors of the
-/// machine come as they are: no_space_on_device from write() leaves the queue as it was, any other is final.
+/// Nothing is durable before sync(). Errors of the machine come as they are: no_space_on_device from write() leaves the
+/// queue as it was, any other is final.
 class ConsumeQueueFiles {
  public:
   /// `files` and `open_files` outlive it. `directory` is that of all queues, such as "shard-0/consumequeue"; it exists.
@@ -61,6 +62,9 @@ class ConsumeQueueFiles {
   /// (or `from` itself in its own page); nullopt when none below `end` does. `end` is the queue's written_end.
   /// In a compact queue, each batch is a page.
   Result<std::optional<Offset>> find_time_page(const QueueName& name, std::int64_t timestamp, Offset from, Offset end);
+
+  /// Makes all changes since the last call durable. Every error is final.
+  Result<void> sync() { return files_.sync_changes(); }
 
   /// Renames the staged files, which must be durable, over the current ones.
   Result<void> commit_staged(const QueueName& name);
@@ -97,7 +101,7 @@ class ConsumeQueueFiles {
   Result<void> write_times(const QueueName& name, const QueueWrite& units);
   Result<void> remove_file(const std::string& path);
 
-  FileSystem& files_;
+  mutable SyncTracker files_;
   OpenFiles& open_files_;
   const std::string directory_;
   const TopicDirectories topics_;

@@ -84,6 +84,19 @@ TEST_F(ConsumeQueueFilesTest, WritesTheUnitsThatTheFormatNames) {
   EXPECT_EQ(names_in(disk_, "cq/orders"), (std::vector<std::string>{"0", "topic-id"})) << "no page is whole yet";
 }
 
+TEST_F(ConsumeQueueFilesTest, ASyncCoversTheFilesAndDirectoriesThatAKilledProcessLeft) {
+  ConsumeQueue queue;
+  append(queue, 1, 2);
+  QueueWrite units;
+  ASSERT_TRUE(queue.take(kAllSynced, units));
+  expect_ok(ConsumeQueueFiles(disk_, open_, "cq").write(orders_, units));
+  expect_ok(files_.write(orders_, units));
+  expect_ok(files_.sync());
+  const auto found = disk_.after_cut({CutVariant::kDropUnsynced});
+  EXPECT_EQ(text_of(*found, "cq/orders/topic-id"), std::string(kIdHex) + "\n");
+  EXPECT_EQ(text_of(*found, kFirstFile), text_of(disk_, kFirstFile));
+}
+
 TEST_F(ConsumeQueueFilesTest, AnUnwrittenQueueHasNoFile) {
   EXPECT_TRUE(names_in(disk_, "cq").empty());
   EXPECT_EQ(read_error(orders_, 0), make_error_code(StorageErrc::corrupt));

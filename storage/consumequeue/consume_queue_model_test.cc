@@ -181,7 +181,7 @@ class RandomLife {
   /// A checkpoint: everything is synced, then it is said.
   void save() {
     settle();
-    expect_ok(disk_.sync_all());
+    expect_ok(files_->sync());
     checkpoint_ = {queue_.begin(), queue_.written_end(), {}};
     for (std::uint32_t i = 0; i < queue_.run_count(); ++i) checkpoint_.runs.push_back(queue_.run(i));
     changes_.clear();

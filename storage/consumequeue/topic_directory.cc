@@ -36,8 +36,10 @@ TopicDirectories::TopicDirectories(FileSystem& files, std::string directory)
 
 std::string TopicDirectories::path(std::string_view topic) const { return directory_ + "/" + std::string(topic); }
 
+std::string TopicDirectories::id_path(std::string_view topic) const { return path(topic) + std::string(kIdName); }
+
 Result<std::optional<TopicId>> TopicDirectories::id_of(std::string_view topic) const {
-  const auto file = files_.open(path(topic) + std::string(kIdName), {.mode = OpenMode::kRead});
+  const auto file = files_.open(id_path(topic), {.mode = OpenMode::kRead});
   if (file.has_error()) {
     if (is_missing(file.error())) return std::optional<TopicId>();
     return file.error();
@@ -49,8 +51,7 @@ Result<std::optional<TopicId>> TopicDirectories::id_of(std::string_view topic) c
 
 Result<void> TopicDirectories::make(std::string_view topic, const TopicId& id) const {
   TRY_DO(files_.make_directory(path(topic)));
-  TRY(const std::unique_ptr<File> file,
-      files_.open(path(topic) + std::string(kIdName), {.mode = OpenMode::kCreateNew}));
+  TRY(const std::unique_ptr<File> file, files_.open(id_path(topic), {.mode = OpenMode::kCreateNew}));
   return file->write(0, protocol::as_bytes(id_text(id)));
 }
 

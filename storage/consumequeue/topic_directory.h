@@ -22,6 +22,8 @@ class TopicDirectories {
   TopicDirectories(FileSystem& files, std::string directory);
 
   std::string path(std::string_view topic) const;
+  /// The file that holds the topic's id.
+  std::string id_path(std::string_view topic) const;
   /// The id that it carries; nullopt without a directory, or a readable id in it.
   Result<std::optional<TopicId>> id_of(std::string_view topic) const;
   /// Makes it anew, empty, with this id; it does not exist.

@@ -67,7 +67,6 @@ class TrackedFileSystem final : public PassingFileSystem {
   Result<void> sync_directory(std::string_view path) override {
     return activity_->note_sync_result(activity_->run(0, [&] { return files_->sync_directory(path); }));
   }
-  Result<void> sync_all() override { return activity_->run_sync_all(*files_); }
   SyncFailures sync_failures() const override { return activity_->sync_failures(); }
   Result<DiskSpace> space() override {
     return activity_->run(0, [&] { return files_->space(); });
@@ -85,14 +84,6 @@ DiskActivity::Sample DiskActivity::sample() const {
   Sample sample{calls_.empty() ? 0 : calls_.front().id, 0, sync_count_, sync_time_};
   for (const Call& call : calls_) sample.writing_bytes += call.bytes;
   return sample;
-}
-
-Result<void> DiskActivity::run_sync_all(FileSystem& files) {
-  const std::lock_guard one_at_a_time(sync_all_mutex_);
-  const Result<void> result = run_sync([&] { return files.sync_all(); });
-  const std::lock_guard lock(mutex_);
-  if (may_have_lost_writes(result)) ++failures_.sync_all_count;
-  return result;
 }
 
 Result<void> DiskActivity::note_sync_result(const Result<void>& result) {

@@ -40,8 +40,6 @@ class DiskActivity {
     synced(clock_.now() - began);
     return note_sync_result(result);
   }
-  /// The same for syncfs. Calls run one at a time, so each returns only after the failures of earlier ones are counted.
-  Result<void> run_sync_all(FileSystem& files);
   /// Counts a failure. Returns its argument.
   Result<void> note_sync_result(const Result<void>& result);
   SyncFailures sync_failures() const;
@@ -57,7 +55,6 @@ class DiskActivity {
   void synced(std::chrono::nanoseconds duration);
 
   const protocol::Clock& clock_;
-  std::mutex sync_all_mutex_;  // taken before mutex_
   mutable std::mutex mutex_;
   SyncFailures failures_;
   std::vector<Call> calls_;  // oldest first; at most one per thread

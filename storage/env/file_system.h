@@ -91,6 +91,8 @@ class File {
   virtual void prefetch(std::span<const FileRange> /*ranges*/) {}
   /// For MappedFile. Negative unless this is a file of the operating system.
   virtual int descriptor() const { return -1; }
+  /// Starts the write-back of all dirty pages without waiting for it. This is a hint: the next sync() reports errors.
+  virtual void start_write_back() {}
 
   /// Direct I/O was asked for and given, so alignment is due.
   bool direct() const { return direct_; }
@@ -133,7 +135,6 @@ struct DiskSpace {
 /// The failed syncs of a FileSystem, by any thread. See SyncWatch.
 struct SyncFailures {
   std::uint64_t count = 0;
-  std::uint64_t sync_all_count = 0;  // the part of `count` that sync_all() has reported
   boost::system::error_code last = {};
 };
 
@@ -162,8 +163,6 @@ class FileSystem {
   /// Every name made, renamed or removed in this directory is durable when it returns; the directory's own name, and
   /// what its files hold, are not.
   virtual Result<void> sync_directory(std::string_view directory) = 0;
-  /// Everything, of every file and directory, is durable when it returns. Of the whole mounted file system.
-  virtual Result<void> sync_all() = 0;
   /// Counted by track_disk_activity(). A file system with a single writer needs no count.
   virtual SyncFailures sync_failures() const { return {}; }
   /// Makes the file when missing. EAGAIN while another holder, in this process or not, has it.

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "storage/env/aligned_buffer.h"
+#include "storage/env/file_syncs.h"
 #include "storage/env/file_system.h"
 #include "storage/env/posix_file_system.h"
 #include "storage/testing/env/file_text.h"
@@ -230,12 +231,12 @@ TEST_P(FileSystemContract, OnlyEmptyDirectoriesAreRemoved) {
   expect_ok(files().make_directory("d"));
 }
 
-TEST_P(FileSystemContract, SyncsOfDirectoriesAndOfAllSucceed) {
+TEST_P(FileSystemContract, SyncsOfDirectoriesAndOfATreeSucceed) {
   expect_ok(files().make_directory("d"));
   put_text(files(), "d/f", 0, "x");
   expect_ok(files().sync_directory("d"));
   expect_ok(files().sync_directory(""));
-  expect_ok(files().sync_all());
+  expect_ok(sync_tree(files(), ""));
   EXPECT_EQ(text_of(files(), "d/f"), "x");
 }
 

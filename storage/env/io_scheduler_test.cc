@@ -95,14 +95,13 @@ TEST_F(PacedIo, ConcurrentColdReadsLoadExactlyTheirPages) {
 
 TEST_F(PacedIo, AJobLearnsOfASyncFailureThatAnotherJobReceived) {
   auto memory = std::make_unique<MemoryFileSystem>();
-  memory->plan({.operation = Operation::kSyncAll});
+  memory->plan({.operation = Operation::kSyncDirectory});
   const auto files = track_disk_activity(std::move(memory), std::make_shared<DiskActivity>(*this));
   SyncWatch earlier(*files);
   EXPECT_TRUE(earlier.verify().has_value());
-  EXPECT_EQ(files->sync_all().error(), file_error(EIO));
-  EXPECT_EQ(earlier.sync_all().error(), file_error(EIO));
+  EXPECT_EQ(files->sync_directory("").error(), file_error(EIO));
   EXPECT_EQ(earlier.verify().error(), file_error(EIO));
-  EXPECT_TRUE(SyncWatch(*files).sync_all().has_value());
+  EXPECT_TRUE(SyncWatch(*files).verify().has_value());
 }
 
 }  // namespace

@@ -19,6 +19,7 @@ class PassingFile : public File {
 
   Result<void> sync() override { return below_->sync(); }
   Result<void> write_back(FileRange range) override { return below_->write_back(range); }
+  void start_write_back() override { below_->start_write_back(); }
   Result<void> truncate(std::uint64_t size_bytes) override { return below_->truncate(size_bytes); }
   Result<void> allocate(std::uint64_t at, std::uint64_t bytes) override { return below_->allocate(at, bytes); }
   Result<std::uint64_t> size() override { return below_->size(); }
@@ -55,7 +56,6 @@ class PassingFileSystem : public FileSystem {
   Result<void> remove_directory(std::string_view path) override { return below_.remove_directory(path); }
   Result<std::vector<DirectoryEntry>> list(std::string_view directory) override { return below_.list(directory); }
   Result<void> sync_directory(std::string_view directory) override { return below_.sync_directory(directory); }
-  Result<void> sync_all() override { return below_.sync_all(); }
   SyncFailures sync_failures() const override { return below_.sync_failures(); }
   Result<std::unique_ptr<FileLock>> lock(std::string_view path) override { return below_.lock(path); }
   Result<DiskSpace> space() override { return below_.space(); }

@@ -80,6 +80,11 @@ Result<void> PosixFile::write_back(FileRange range) {
   return file_error(is_disk_full(file_error(errno)) ? EIO : errno);
 }
 
+// Without a wait flag the call does not consume a write-back error. If it is refused, the fsync writes the pages.
+void PosixFile::start_write_back() {
+  static_cast<void>(::sync_file_range(descriptor_.number(), 0, 0, SYNC_FILE_RANGE_WRITE));
+}
+
 Result<void> PosixFile::truncate(std::uint64_t size_bytes) {
   return outcome(uninterrupted([&] { return ::ftruncate(descriptor_.number(), static_cast<off_t>(size_bytes)); }));
 }

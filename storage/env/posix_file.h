@@ -24,6 +24,7 @@ class PosixFile final : public File {
 
   Result<void> sync() override;
   Result<void> write_back(FileRange range) override;
+  void start_write_back() override;
   Result<void> truncate(std::uint64_t size_bytes) override;
   Result<void> allocate(std::uint64_t at, std::uint64_t bytes) override;
   Result<std::uint64_t> size() override;

@@ -10,6 +10,8 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
+#include <filesystem>
+#include <system_error>
 #include <utility>
 
 #include "protocol/base/result.h"
@@ -80,7 +82,6 @@ class PosixFileSystem final : public FileSystem {
   Result<void> remove_directory(std::string_view path) override;
   Result<std::vector<DirectoryEntry>> list(std::string_view directory) override;
   Result<void> sync_directory(std::string_view directory) override;
-  Result<void> sync_all() override;
   Result<std::unique_ptr<FileLock>> lock(std::string_view path) override;
   Result<DiskSpace> space() override;
 
@@ -180,21 +181,6 @@ Result<void> PosixFileSystem::sync_directory(std::string_view directory) {
   return outcome(::fsync(descriptor.number()));
 }
 
-Result<void> PosixFileSystem::sync_all() {
-  struct stat root{};
-  if (::fstat(root_.number(), &root) < 0) return file_error(errno);
-  // A top-level directory may be a mount point or a link to another file system.
-  TRY(const std::vector<DirectoryEntry> entries, list(""));
-  for (const DirectoryEntry& entry : entries) {
-    struct stat status{};
-    if (::fstatat(root_.number(), entry.name.c_str(), &status, 0) < 0) continue;  // a dangling link
-    if (!S_ISDIR(status.st_mode) || status.st_dev == root.st_dev) continue;
-    TRY(const Descriptor directory, open_directory(entry.name));
-    TRY_DO(outcome(::syncfs(directory.number())));
-  }
-  return outcome(::syncfs(root_.number()));
-}
-
 Result<std::unique_ptr<FileLock>> PosixFileSystem::lock(std::string_view path) {
   TRY(Descriptor descriptor, open_file(path, O_RDWR | O_CREAT));
   if (uninterrupted([&] { return ::flock(descriptor.number(), LOCK_EX | LOCK_NB); }) < 0) return file_error(errno);
@@ -214,6 +200,24 @@ Result<std::unique_ptr<FileSystem>> open_posix_file_system(const std::string& ro
   Descriptor descriptor(uninterrupted([&] { return ::open(root.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC); }));
   if (descriptor.number() < 0) return file_error(errno);
   return std::make_unique<PosixFileSystem>(std::move(descriptor));
+}
+
+Result<void> sync_directory_path(const std::string& directory) {
+  std::error_code error;
+  std::filesystem::path path = std::filesystem::canonical(directory, error);
+  if (error) return file_error(error.value());
+  struct stat own{};
+  TRY_DO(outcome(::stat(path.c_str(), &own)));
+  while (path.has_relative_path()) {
+    path = path.parent_path();
+    struct stat above{};
+    TRY_DO(outcome(::stat(path.c_str(), &above)));
+    // This process cannot have created a name in another file system, or in a directory that it cannot modify.
+    if (above.st_dev != own.st_dev || ::faccessat(AT_FDCWD, path.c_str(), R_OK | W_OK, AT_EACCESS) < 0) break;
+    TRY(const std::unique_ptr<FileSystem> files, open_posix_file_system(path));
+    TRY_DO(files->sync_directory(""));
+  }
+  return protocol::ok();
 }
 
 }  // namespace braid::storage

@@ -15,4 +15,7 @@ namespace braid::storage {
 /// Direct I/O falls back to buffered where the file system refuses it or asks for more than kDirectAlignmentBytes.
 Result<std::unique_ptr<FileSystem>> open_posix_file_system(const std::string& root);
 
+/// Makes the path of an existing directory durable, by an fsync of each directory above it on the same file system.
+Result<void> sync_directory_path(const std::string& directory);
+
 }  // namespace braid::storage

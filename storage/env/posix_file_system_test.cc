@@ -35,6 +35,13 @@ TEST(PosixFileSystem, NeedsADirectoryThatExists) {
   EXPECT_EQ(open_posix_file_system(directory.path() + "/f").error(), errc::not_a_directory);
 }
 
+TEST(PosixFileSystem, SyncsThePathOfADirectoryThatExists) {
+  const TemporaryDirectory directory;
+  expect_ok(sync_directory_path(directory.path() + "/"));
+  expect_ok(sync_directory_path("/"));
+  EXPECT_EQ(sync_directory_path(directory.path() + "/none").error(), errc::no_such_file_or_directory);
+}
+
 TEST(PosixFileSystem, StaysWithADirectoryThatIsRenamed) {
   const TemporaryDirectory directory;
   const std::string first = directory.path() + "/first";

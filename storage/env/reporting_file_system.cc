@@ -78,7 +78,6 @@ class ReportingFileSystem final : public PassingFileSystem {
   Result<void> sync_directory(std::string_view path) override {
     return filter_("fsync", path, files_->sync_directory(path));
   }
-  Result<void> sync_all() override { return filter_("syncfs", "", files_->sync_all()); }
 
  private:
   const std::unique_ptr<FileSystem> files_;

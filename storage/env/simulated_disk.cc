@@ -60,6 +60,7 @@ class DiskQueue {
     }
     Unsynced& file = unsynced_[path];
     file.has_grown = file.has_grown || grows;
+    file.written_back_before.reset();
     if (is_direct) {
       file.written_at = enqueue(now(), bytes, file.written_at ? 0 : 1, model_.fsync_latency_ms);
     } else {
@@ -76,24 +77,26 @@ class DiskQueue {
 
   protocol::Instant submit_sync(std::string_view path) {
     const std::lock_guard lock(mutex_);
-    const auto file = unsynced_.extract(std::string(path));
-    return enqueue_sync(file ? file.mapped() : Unsynced{});
+    const auto node = unsynced_.extract(std::string(path));
+    const Unsynced file = node ? node.mapped() : Unsynced{};
+    if (file.written_back_before && *file.written_back_before < commits_) return committed_at_;
+    const protocol::Instant end = enqueue_sync(file);
+    if (file.has_grown) {
+      ++commits_;
+      committed_at_ = end;
+    }
+    return end;
   }
 
   protocol::Instant submit_write_back(const std::string& path, std::uint64_t bytes) {
     const std::lock_guard lock(mutex_);
-    std::uint64_t& buffered_bytes = unsynced_[path].buffered_bytes;
-    bytes = std::min(bytes, buffered_bytes);
-    buffered_bytes -= bytes;
+    const auto found = unsynced_.find(path);
+    if (found == unsynced_.end() || found->second.buffered_bytes == 0) return now();
+    Unsynced& file = found->second;
+    bytes = std::min(bytes, file.buffered_bytes);
+    file.buffered_bytes -= bytes;
+    if (file.buffered_bytes == 0 && !file.written_at) file.written_back_before = commits_;
     return enqueue(now(), bytes, 1, 0);
-  }
-
-  protocol::Instant submit_sync_of_all() {
-    const std::lock_guard lock(mutex_);
-    if (unsynced_.empty()) return enqueue_sync({});
-    protocol::Instant end;
-    for (const auto& [path, file] : std::exchange(unsynced_, {})) end = std::max(end, enqueue_sync(file));
-    return end;
   }
 
   protocol::Instant submit_read(const std::string& path, FileRange wanted, std::uint64_t fetched_bytes,
@@ -115,6 +118,7 @@ class DiskQueue {
     std::uint64_t buffered_bytes = 0;
     std::optional<protocol::Instant> written_at = {};  // when its direct writes are complete
     bool has_grown = false;
+    std::optional<std::uint64_t> written_back_before = {};  // the number of the first journal commit that covers it
   };
 
   protocol::Instant enqueue_sync(const Unsynced& file) {
@@ -144,6 +148,8 @@ class DiskQueue {
   std::mutex mutex_;
   protocol::Instant operations_free_at_;
   protocol::Instant bandwidth_free_at_;
+  std::uint64_t commits_ = 0;  // of the journal
+  protocol::Instant committed_at_;
   std::map<std::string, Unsynced> unsynced_;           // at most one entry per file
   std::map<std::string, std::uint64_t> written_ends_;  // of the files with allocated blocks
   std::string read_path_;                              // of the last read from the disk
@@ -166,6 +172,10 @@ class SimulatedFile final : public PassingFile {
   Result<void> write_back(FileRange range) override {
     return queue_->finish_at(queue_->submit_write_back(path_, range.bytes),
                              [&] { return PassingFile::write_back(range); });
+  }
+  void start_write_back() override {
+    queue_->submit_write_back(path_, UINT64_MAX);
+    PassingFile::start_write_back();
   }
   void read_ahead(std::uint64_t at, std::uint64_t bytes) override { queue_->wait_until(fetch({at, bytes})); }
   void prefetch(std::span<const FileRange> ranges) override {
@@ -239,9 +249,6 @@ class SimulatedFileSystem final : public PassingFileSystem {
   }
   Result<void> sync_directory(std::string_view path) override {
     return queue_->finish_at(queue_->submit_sync(path), [&] { return files_->sync_directory(path); });
-  }
-  Result<void> sync_all() override {
-    return queue_->finish_at(queue_->submit_sync_of_all(), [this] { return files_->sync_all(); });
   }
 
  private:

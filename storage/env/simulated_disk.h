@@ -17,6 +17,7 @@ using Pause = std::function<void(std::chrono::nanoseconds)>;
 ///
 /// - An fsync takes an operation for each operation_bytes_max that the file received since its last fsync, at least
 ///   one, and lasts at least the model's latency, plus the journal's if the file has grown.
+/// - The fsync of a file is free if the file was written back before another fsync committed the journal.
 /// - Writes do not wait. A direct write enters the queue at once, and the next fsync waits for it.
 /// - A read takes operations for the bytes that the kernel fetched from the real disk for it, at least one unless it
 ///   continues the previous read. A read from the page cache is free.

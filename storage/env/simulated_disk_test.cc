@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <array>
 #include <utility>
 
 #include "storage/env/aligned_buffer.h"
@@ -60,10 +61,16 @@ TEST_F(SimulatedDisk, AnFsyncDoesNotPayAgainForWhatWasWrittenBack) {
   EXPECT_NEAR(waited_ms(file->sync()), 10, 0.01);
 }
 
-TEST_F(SimulatedDisk, SyncAllPaysForEveryWrittenFileThatStillExists) {
-  for (char name = 'a'; name < 'k'; ++name) written(std::string(1, name), 10);
-  ASSERT_TRUE(files_->remove_file("a").has_value());
-  EXPECT_NEAR(waited_ms(files_->sync_all()), 8 + 5, 0.01) << "the ninth file waits for eight others";
+TEST_F(SimulatedDisk, FilesThatWereWrittenBackShareOneJournalCommit) {
+  files_ = simulated(*find_disk_model("cloud"));
+  const std::array files{written("a", 10), written("b", 10), written("c", 10)};
+  for (const auto& file : files) file->start_write_back();
+  ASSERT_TRUE(files[2]->write(10, protocol::Bytes(10)).has_value());
+  const std::array<double, 3> expected_ms{3, 0, 3};
+  for (std::size_t i = 0; i < files.size(); ++i) {
+    now_ += std::chrono::seconds(1);
+    EXPECT_NEAR(waited_ms(files[i]->sync()), expected_ms[i], 0.01) << i;
+  }
 }
 
 TEST_F(SimulatedDisk, LargeTransfersShareTheBandwidth) {
@@ -103,14 +110,14 @@ TEST_F(SimulatedDisk, ADirectWriteProceedsBeforeItsFsync) {
 TEST_F(SimulatedDisk, TheTimeOfTheRealDiskIsNotAdded) {
   struct SlowSync : PassingFileSystem {
     SlowSync(FileSystem& below, protocol::Instant& clock) : PassingFileSystem(below), time(clock) {}
-    Result<void> sync_all() override {
+    Result<void> sync_directory(std::string_view /*directory*/) override {
       time += std::chrono::milliseconds(3);
       return {};
     }
     protocol::Instant& time;
   };
   MemoryFileSystem memory;
-  EXPECT_NEAR(waited_ms(simulated(kModel, std::make_unique<SlowSync>(memory, now_))->sync_all()), 2, 0.01);
+  EXPECT_NEAR(waited_ms(simulated(kModel, std::make_unique<SlowSync>(memory, now_))->sync_directory("")), 2, 0.01);
 }
 
 }  // namespace braid::storage::simulated_disk_test

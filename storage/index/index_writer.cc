@@ -5,6 +5,7 @@
 #include <cstddef>
 
 #include "storage/consumequeue/tag_hash.h"
+#include "storage/env/file_syncs.h"
 #include "storage/index/limits.h"
 #include "storage/index/record_tag.h"
 
@@ -113,11 +114,7 @@ Result<void> IndexWriter::sync() {
   // An fsync of a tag queue is not repeated: its entries have checksums, so a loss is detected.
   const auto paths = std::exchange(unsynced_, {});
   const auto directories = std::exchange(directories_, {});
-  if (paths.size() > kTagQueueFsyncsMax) return files_.sync_all();
-  for (const std::string& path : paths) {
-    TRY(const auto file, files_.open(path, {.mode = OpenMode::kWrite}));
-    TRY_DO(file->sync());
-  }
+  TRY_DO(sync_files(files_, PathSet(paths.begin(), paths.end())));
   for (const std::string_view directory : directories) TRY_DO(files_.sync_directory(directory));
   return protocol::ok();
 }

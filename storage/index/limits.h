@@ -26,9 +26,6 @@ inline constexpr std::int64_t kCandidateGapOffsetsMax = 8;
 /// IndexFile entries that one look-up visits, each with a read of its own. A more frequent key is found by scanning.
 inline constexpr std::int64_t kKeyChainEntriesMax = 200'000;
 
-/// With more changed tag queue files than this, one syncfs replaces their fsyncs.
-inline constexpr std::size_t kTagQueueFsyncsMax = 64;
-
 /// A larger index checkpoint is treated as corrupt. A partition needs about 100 bytes.
 inline constexpr std::uint64_t kIndexCheckpointBytesMax = std::uint64_t{1} << 30;
 

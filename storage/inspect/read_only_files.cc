@@ -24,7 +24,6 @@ Result<void> ReadOnlyFiles::remove_file(std::string_view) { return file_error(ER
 Result<void> ReadOnlyFiles::make_directory(std::string_view) { return file_error(EROFS); }
 Result<void> ReadOnlyFiles::remove_directory(std::string_view) { return file_error(EROFS); }
 Result<void> ReadOnlyFiles::sync_directory(std::string_view) { return file_error(EROFS); }
-Result<void> ReadOnlyFiles::sync_all() { return file_error(EROFS); }
 Result<std::unique_ptr<FileLock>> ReadOnlyFiles::lock(std::string_view) { return file_error(EROFS); }
 
 }  // namespace braid::storage

@@ -23,7 +23,6 @@ class ReadOnlyFiles final : public FileSystem {
   Result<void> remove_directory(std::string_view path) override;
   Result<std::vector<DirectoryEntry>> list(std::string_view directory) override;
   Result<void> sync_directory(std::string_view directory) override;
-  Result<void> sync_all() override;
   Result<std::unique_ptr<FileLock>> lock(std::string_view path) override;
   Result<DiskSpace> space() override { return below_.space(); }
 

@@ -183,7 +183,7 @@ Result<void> Rebuild::finish_queues(ShardState& state, ConsumeQueueFiles& queues
     ++queues_;
     units_ += static_cast<std::uint64_t>(partition.queue.end().value - partition.queue.begin().value);
   }
-  return files_.sync_all();
+  return queues.sync();
 }
 
 void Rebuild::tell() {

@@ -175,7 +175,7 @@ TEST(RebuildShard, SaysOfEachFailedCallThatItFailed) {
     return is_told;
   };
   for (const Operation call : {Operation::kWrite, Operation::kSync, Operation::kTruncate, Operation::kRemoveFile,
-                               Operation::kRemoveDirectory, Operation::kSyncDirectory, Operation::kSyncAll}) {
+                               Operation::kRemoveDirectory, Operation::kSyncDirectory}) {
     std::uint64_t told = 0;
     for (std::uint64_t nth = 1; nth < 100; ++nth) told += attempt({.operation = call, .nth = nth}) ? 1U : 0U;
     EXPECT_GT(told, 0U) << name_of(call);

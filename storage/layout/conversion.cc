@@ -9,6 +9,7 @@
 #include "protocol/records/record_batch.h"
 #include "storage/consumequeue/consume_queue_format.h"
 #include "storage/consumequeue/format_choice.h"
+#include "storage/env/file_syncs.h"
 #include "storage/layout/directory_record.h"
 #include "storage/layout/limits.h"
 #include "storage/layout/overlay_file_system.h"
@@ -123,7 +124,7 @@ Result<void> Conversion::copy() {
   TRY(const std::optional<DirectoryRecord> record, load_directory_record(target_files_));
   if (record) TRY_DO(raise_to_multi_directory_format(target_files_));
   if (has_tiered_format(source_files_)) TRY_DO(raise_to_tiered_format(target_files_));
-  return target_files_.sync_all();
+  return sync_tree(target_files_, "");
 }
 
 Result<void> Conversion::create_partition(PartitionId partition, OfflineStore& target) {

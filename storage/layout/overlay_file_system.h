@@ -28,7 +28,6 @@ class OverlayFileSystem final : public FileSystem {
   Result<void> remove_directory(std::string_view path) override;
   Result<std::vector<DirectoryEntry>> list(std::string_view directory) override;
   Result<void> sync_directory(std::string_view /*directory*/) override { return protocol::ok(); }
-  Result<void> sync_all() override { return protocol::ok(); }
   Result<std::unique_ptr<FileLock>> lock(std::string_view /*path*/) override { return std::make_unique<FileLock>(); }
   Result<DiskSpace> space() override;
 

@@ -63,7 +63,11 @@ TEST(StoreMutation, NoticesAnAcknowledgementBeforeTheSync) {
 }
 
 TEST(StoreMutation, NoticesThatACheckpointIsTakenBeforeTheQueuesAreSynced) {
-  EXPECT_NE(power_cuts({.lies = {.sync_all = true}}, kRuns, true), "");
+  EXPECT_NE(power_cuts({.lies = {.sync = true, .below = "consumequeue"}}, kRuns, true), "");
+}
+
+TEST(StoreMutation, NoticesThatACheckpointIsTakenBeforeTheQueuesDirectoriesAreSynced) {
+  EXPECT_NE(power_cuts({.lies = {.sync_directory = true, .below = "consumequeue"}}, kRuns, true), "");
 }
 
 TEST(StoreMutation, NoticesThatRecoveryStartsAtTheNewestPosition) {

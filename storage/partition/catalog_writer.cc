@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "storage/env/file_syncs.h"
 #include "storage/partition/limits.h"
 #include "storage/partition/partition_directory.h"
 
@@ -14,8 +15,8 @@ Result<void> CatalogWriter::apply(std::span<const PartitionChange> changes, bool
   applying_ = true;
   for (const PartitionChange& change : changes)
     if (change.kind == PartitionChange::Kind::kReset) TRY_DO(delete_obsolete_in(change.log->directory()));
-  const bool sync_separately = changes.size() <= separate_syncs_max_;
-  TRY_DO(pool_.run(changes.size(), [&](std::size_t i) { return prepare(changes[i], create_files, sync_separately); }));
+  TRY_DO(pool_.run(changes.size(), [&](std::size_t i) { return prepare(changes[i], create_files); }));
+  TRY_DO(sync_new_directories(changes));
   Logs logs;
   logs.reserve(changes.size());
   for (const PartitionChange& change : changes) logs.push_back(change.log);
@@ -27,12 +28,11 @@ Result<void> CatalogWriter::apply(std::span<const PartitionChange> changes, bool
   return catalog_.compact();
 }
 
-Result<void> CatalogWriter::prepare(const PartitionChange& change, bool create_files, bool sync_separately) {
+Result<void> CatalogWriter::prepare(const PartitionChange& change, bool create_files) {
   PartitionLog& log = *change.log;
   switch (change.kind) {
     case PartitionChange::Kind::kCreate:
-      if (create_files) TRY_DO(log.create_files());
-      return sync_separately ? log.sync_directory() : protocol::ok();
+      return create_files ? log.create_files() : protocol::ok();
     case PartitionChange::Kind::kTruncate:
       TRY_DO(log.begin_truncation(change.offset));
       log.start_epoch(change.epoch, change.offset);
@@ -54,6 +54,18 @@ Result<void> CatalogWriter::prepare(const PartitionChange& change, bool create_f
       break;
   }
   return protocol::ok();
+}
+
+/// Does what PartitionLog::sync_directory() does, but with one commit of the journal for all new partitions.
+Result<void> CatalogWriter::sync_new_directories(std::span<const PartitionChange> changes) {
+  std::vector<std::string> paths;
+  for (const PartitionChange& change : changes)
+    if (change.kind == PartitionChange::Kind::kCreate && !change.log->segments()->empty())
+      paths.push_back(change.log->directory() + kPartitionMetadataName);
+  if (paths.empty()) return protocol::ok();
+  TRY_DO(pool_.run(paths.size(), [&](std::size_t i) { return write_back_file(files_, paths[i]); }));
+  TRY_DO(pool_.run(paths.size(), [&](std::size_t i) { return sync_files(files_, {paths[i]}); }));
+  return files_.sync_directory("");
 }
 
 Result<void> CatalogWriter::complete(const PartitionChange& change) {
@@ -107,15 +119,9 @@ Result<void> CatalogWriter::commit(const Logs& logs) {
 
 /// Makes the segments durable with their indexes.
 Result<void> CatalogWriter::sync(const SegmentList& segments, std::size_t partition_count) {
-  if (partition_count <= separate_syncs_max_ || segments.empty())
-    return pool_.run(segments.size(), [&](std::size_t i) { return segments[i]->sync(); }, kCheckpointThreads);
-  std::vector<std::uint64_t> versions(segments.size());
-  for (std::size_t i = 0; i < segments.size(); ++i) {
-    TRY(versions[i], segments[i]->flush());
-  }
-  TRY_DO(sync_watch_.sync_all());
-  for (std::size_t i = 0; i < segments.size(); ++i) segments[i]->mark_synced(versions[i]);
-  return protocol::ok();
+  if (partition_count > separate_syncs_max_)
+    TRY_DO(pool_.run(segments.size(), [&](std::size_t i) { return segments[i]->write_back(); }, kCheckpointThreads));
+  return pool_.run(segments.size(), [&](std::size_t i) { return segments[i]->sync(); }, kCheckpointThreads);
 }
 
 Result<void> CatalogWriter::set_run_state(RunState state) {

@@ -10,7 +10,7 @@
 #include <unordered_set>
 #include <vector>
 
-#include "storage/env/sync_watch.h"
+#include "storage/env/file_system.h"
 #include "storage/partition/catalog.h"
 #include "storage/partition/io_pool.h"
 #include "storage/partition/write_queue.h"
@@ -49,7 +49,8 @@ class CatalogWriter {
     bool is_unused() const { return segment.use_count() == 1; }
   };
 
-  static Result<void> prepare(const PartitionChange& change, bool create_files, bool sync_separately);
+  static Result<void> prepare(const PartitionChange& change, bool create_files);
+  Result<void> sync_new_directories(std::span<const PartitionChange> changes);
   Result<void> commit(const Logs& logs);
   Result<void> sync(const SegmentList& segments, std::size_t partition_count);
   Result<void> complete(const PartitionChange& change);
@@ -64,7 +65,6 @@ class CatalogWriter {
   std::mutex commit_mutex_;  // held while waiting for the disk; taken before mutex_
   bool applying_ = false;    // a full disk has interrupted apply()
   std::uint64_t retired_ = 0;
-  SyncWatch sync_watch_{files_};
 
   mutable std::mutex mutex_;  // never held during a system call
   std::unordered_set<std::shared_ptr<PartitionLog>> changed_;

@@ -14,7 +14,7 @@ inline constexpr std::size_t kCheckpointThreads = 7;
 /// Waking another thread to write is worth it for this many bytes, or this many partitions.
 inline constexpr std::size_t kBytesPerWriteThread = std::size_t{1} << 20;
 inline constexpr std::size_t kPartitionsPerWriteThread = 64;
-/// Above this many partitions, checkpoints and periodic flushes use one syncfs call instead of an fsync per file.
+/// Above this many partitions, checkpoints and periodic flushes write back all files before the first fsync.
 inline constexpr std::size_t kSeparateSyncsMax = 64;
 
 /// Open .log files, if the descriptor limit allows. Beyond that, an access costs an open and a close.

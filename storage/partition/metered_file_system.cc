@@ -34,11 +34,6 @@ Result<void> MeteredFileSystem::sync_directory(std::string_view directory) {
   return measure([&] { return PassingFileSystem::sync_directory(directory); });
 }
 
-Result<void> MeteredFileSystem::sync_all() {
-  const std::lock_guard lock(sync_all_mutex_);
-  return measure([this] { return PassingFileSystem::sync_all(); });
-}
-
 Result<void> MeteredFileSystem::measure(const std::function<Result<void>()>& sync) {
   const auto now = [this] { return clock_ != nullptr ? clock_->now() : protocol::Instant{}; };
   const protocol::Instant began = now();

@@ -22,7 +22,6 @@ class MeteredFileSystem final : public PassingFileSystem {
 
   Result<std::unique_ptr<File>> open(std::string_view path, OpenOptions options) override;
   Result<void> sync_directory(std::string_view directory) override;
-  Result<void> sync_all() override;
 
   DurationHistogram::Counts syncs_us() const { return syncs_us_.counts(); }
   std::uint64_t read_bytes() const { return read_bytes_; }
@@ -34,8 +33,7 @@ class MeteredFileSystem final : public PassingFileSystem {
   const protocol::Clock* const clock_;
   std::atomic<std::uint64_t> read_bytes_{0};
   std::atomic<bool> sync_failed_{false};
-  std::mutex sync_all_mutex_;  // of two concurrent calls, only one would see an error
-  std::mutex mutex_;           // the histogram allows one writer at a time
+  std::mutex mutex_;  // the histogram allows one writer at a time
   DurationHistogram syncs_us_{kDurationFirstEndUs};
 };
 

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "storage/env/file_syncs.h"
 #include "storage/errors.h"
 #include "storage/partition/partition_directory.h"
 #include "storage/segment/set_aside.h"
@@ -212,6 +213,12 @@ Result<void> delete_unlisted(FileSystem& files, const std::vector<DirectoryEntry
   return files.sync_directory("");
 }
 
+Result<void> sync_recovered(FileSystem& files, IoPool& pool, const std::vector<CatalogEntry>& entries) {
+  TRY_DO(
+      pool.run(entries.size(), [&](std::size_t i) { return sync_directory_and_files(files, entries[i].directory); }));
+  return sync_directory_and_files(files, "");
+}
+
 void merge(const PartitionReport& part, PartitionReport& whole) {
   for (const auto list : {&PartitionReport::errors, &PartitionReport::repairs, &PartitionReport::discarded})
     (whole.*list).insert((whole.*list).end(), (part.*list).begin(), (part.*list).end());
@@ -243,7 +250,7 @@ Result<std::vector<RecoveredPartition>> recover_partitions(FileCache& cache, Cat
   TRY_DO(recovered);
   // After a kill, any file may differ between the page cache and the disk, also by a truncation or deletion.
   if (catalog.run_state() != RunState::kClosed || std::ranges::any_of(partitions, &RecoveredPartition::changed))
-    TRY_DO(files.sync_all());
+    TRY_DO(sync_recovered(files, pool, entries));
   return partitions;
 }
 

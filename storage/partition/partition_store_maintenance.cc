@@ -17,7 +17,7 @@ PartitionStore::PartitionStore(FileSystem& files, const PartitionOptions& option
       catalog_writer_(files_, catalog_, pool_, options.separate_syncs_max),
       budget_(files_, options.buffer_bytes),
       space_reserve_(files_),
-      writer_({options_, files_, pool_, queue_, budget_, space_reserve_, catalog_writer_}),
+      writer_({options_, pool_, queue_, budget_, space_reserve_, catalog_writer_}),
       recent_(options.recent_bytes) {}
 
 Result<std::unique_ptr<PartitionStore>> PartitionStore::open(FileSystem& files, const PartitionOptions& options,

@@ -57,7 +57,7 @@ Result<void> PartitionWriter::write_queued() {
   groups_.splice(groups_.end(), parts_.queue.take());
   const auto needs_sync = [](const WriteGroup& group) { return group.has_sync_writes || !group.changes.empty(); };
   if (must_sync || std::ranges::any_of(groups_, needs_sync)) {
-    // The periodic flush is brought forward, or one offset commit would cost an fsync per asynchronous partition.
+    // The periodic flush is brought forward, or one offset commit would cost many commits of the journal.
     std::unique_lock lock(unsynced_mutex_);
     const std::size_t backlog = unsynced_.size();
     lock.unlock();
@@ -148,12 +148,11 @@ Result<void> PartitionWriter::sync(SyncReason reason, std::int64_t position_min)
   const auto taken = std::exchange(unsynced_, {});
   lock.unlock();
   SegmentList segments(taken.begin(), taken.end());
-  if (reason == SyncReason::kPeriodic && segments.size() > parts_.options.separate_syncs_max) {
-    TRY_DO(fail_on_error(sync_watch_.sync_all()));
-  } else {
-    std::ranges::sort(segments, {}, &Segment::log_path);  // the same operations cause the same system calls
-    TRY_DO(fail_on_error(parts_.pool.run(segments.size(), [&](std::size_t i) { return segments[i]->sync_log(); })));
-  }
+  std::ranges::sort(segments, {}, &Segment::log_path);  // the same operations cause the same system calls
+  const auto write_back = [&](std::size_t i) { return segments[i]->write_back_log(); };
+  if (reason == SyncReason::kPeriodic && segments.size() > parts_.options.separate_syncs_max)
+    TRY_DO(fail_on_error(parts_.pool.run(segments.size(), write_back)));
+  TRY_DO(fail_on_error(parts_.pool.run(segments.size(), [&](std::size_t i) { return segments[i]->sync_log(); })));
   if (failed_) return make_error_code(StorageErrc::failed);
   synced_ = position;
   return protocol::ok();

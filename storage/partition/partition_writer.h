@@ -11,7 +11,6 @@
 #include "storage/background_work.h"
 #include "storage/commitlog/maintenance/space_reserve.h"
 #include "storage/concurrent_work.h"
-#include "storage/env/sync_watch.h"
 #include "storage/partition/catalog_writer.h"
 #include "storage/partition/partition_options.h"
 #include "storage/partition/write_budget.h"
@@ -27,7 +26,6 @@ class PartitionWriter final : public ConcurrentWork {
   /// All of these must outlive the writer.
   struct Parts {
     const PartitionOptions& options;
-    FileSystem& files;
     IoPool& pool;
     WriteQueue& queue;
     WriteBudget& budget;
@@ -88,7 +86,6 @@ class PartitionWriter final : public ConcurrentWork {
   protocol::Instant retry_at_{};
 
   std::mutex sync_mutex_;  // held during a round of fsyncs
-  SyncWatch sync_watch_{parts_.files};
 
   std::mutex unsynced_mutex_;
   std::unordered_set<std::shared_ptr<Segment>> unsynced_;

@@ -46,6 +46,14 @@ std::string relocated_stem(const PartitionKey& key, const RelocatedSegment& segm
   return segment_stem(relocated_directory(key), segment.info.base) + "." + std::to_string(segment.generation);
 }
 
+PathSet relocated_paths(const PartitionKey& key, std::span<const RelocatedSegment> segments) {
+  PathSet paths;
+  for (const RelocatedSegment& segment : segments)
+    for (const char* const suffix : {kLogSuffix, kOffsetIndexSuffix, kTimeIndexSuffix})
+      paths.insert(relocated_stem(key, segment) + suffix);
+  return paths;
+}
+
 Result<std::set<PartitionKey>> RelocatedFiles::list_partitions() {
   TRY(const std::vector<DirectoryEntry> entries, list_if_present(files_, kRelocatedDirectory));
   std::set<PartitionKey> keys;
@@ -102,19 +110,6 @@ Result<void> RelocatedFiles::shrink(const PartitionKey& key, const RelocatedSegm
   shortened_.erase(stem);
   closed = readers_.extract(stem);
   return protocol::ok();
-}
-
-Result<void> RelocatedFiles::sync(const PartitionKey& key, std::span<const RelocatedSegment> segments) {
-  for (const RelocatedSegment& segment : segments) {
-    for (const char* const suffix : {kLogSuffix, kOffsetIndexSuffix, kTimeIndexSuffix}) {
-      TRY(const std::unique_ptr<File> file,
-          files_.open(relocated_stem(key, segment) + suffix, {.mode = OpenMode::kCreate}));
-      TRY_DO(file->sync());
-    }
-  }
-  TRY_DO(files_.sync_directory(relocated_directory(key)));
-  TRY_DO(files_.sync_directory(kRelocatedDirectory));
-  return files_.sync_directory("");
 }
 
 Result<void> RelocatedFiles::remove_unlisted(const PartitionKey& key, std::span<const RelocatedSegment> listed) {

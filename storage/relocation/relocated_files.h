@@ -10,6 +10,8 @@
 #include <string>
 #include <string_view>
 
+#include "storage/env/file_syncs.h"
+#include "storage/env/sync_tracker.h"
 #include "storage/relocation/limits.h"
 #include "storage/segment/segment.h"
 
@@ -33,12 +35,14 @@ struct RelocatedSegment {
 std::string relocated_directory(const PartitionKey& key);
 /// The path of the segment's files without their suffix.
 std::string relocated_stem(const PartitionKey& key, const RelocatedSegment& segment);
+/// The paths of all files of the segments.
+PathSet relocated_paths(const PartitionKey& key, std::span<const RelocatedSegment> segments);
 
 /// The directory of relocated segments. Every call waits for the disk. Any thread may read; only the cleaner writes.
 class RelocatedFiles {
  public:
   /// The file system must outlive this object.
-  explicit RelocatedFiles(FileSystem& files) : files_(files), cache_(files, kOpenRelocatedFilesMax) {}
+  explicit RelocatedFiles(FileSystem& files) : files_(files), cache_(files_, kOpenRelocatedFilesMax) {}
 
   FileSystem& file_system() { return files_; }
   FileCache& cache() { return cache_; }
@@ -54,8 +58,8 @@ class RelocatedFiles {
 
   /// Removes the bytes that the segment's .log file has beyond its end.
   Result<void> shrink(const PartitionKey& key, const RelocatedSegment& segment);
-  /// Makes the segments and the directories above them durable.
-  Result<void> sync(const PartitionKey& key, std::span<const RelocatedSegment> segments);
+  /// Makes the files from relocated_paths() and the directories above them durable.
+  Result<void> sync(const PathSet& paths) { return files_.sync(paths); }
   /// Deletes the partition's other files, and bytes beyond the end of its last segment. If a listed segment is missing,
   /// the files of later generations stay: the catalog may have lost the entry that replaced it with them.
   Result<void> remove_unlisted(const PartitionKey& key, std::span<const RelocatedSegment> listed);
@@ -63,7 +67,7 @@ class RelocatedFiles {
  private:
   std::shared_ptr<Segment> reader_of(const std::string& stem, const SegmentInfo& info);
 
-  FileSystem& files_;
+  SyncTracker files_;
   FileCache cache_;
   std::mutex mutex_;
   /// Recently read segments by stem. They keep the position and the read-ahead of a sequential reader.

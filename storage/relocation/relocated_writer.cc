@@ -89,6 +89,8 @@ Result<void> RelocatedWriter::write_buffer() {
 Result<void> RelocatedWriter::close_segment() {
   if (open_ == nullptr) return protocol::ok();
   TRY_DO(write_buffer());
+  // The descriptor may be closed before the fsync, and the kernel can forget a write-back error of a closed file.
+  TRY_DO(open_->write_back_log());
   TRY_DO(open_->flush());
   open_ = nullptr;
   return protocol::ok();

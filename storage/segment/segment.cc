@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "protocol/base/check.h"
+#include "storage/env/file_syncs.h"
 #include "storage/errors.h"
 #include "storage/segment/limits.h"
 #include "storage/segment/shrink_log.h"
@@ -160,17 +161,26 @@ Result<void> Segment::sync() {
   return times_.sync();
 }
 
-Result<std::uint64_t> Segment::flush() {
-  const std::uint64_t version = version_;
+Result<void> Segment::flush() {
   TRY_DO(offsets_.flush());
-  TRY_DO(times_.flush());
-  return version;
+  return times_.flush();
 }
 
-void Segment::mark_synced(std::uint64_t version) {
+Result<void> Segment::write_back_log() {
   const std::lock_guard lock(sync_mutex_);
-  synced_version_ = std::max(synced_version_, version);
-  names_synced_ = true;
+  if (sync_failed_) return make_error_code(StorageErrc::failed);
+  if (version_ == synced_version_) return protocol::ok();
+  TRY(const std::shared_ptr<File> file, open_log());
+  const Result<void> written = write_back_file(*file);
+  sync_failed_ = written.has_error();
+  return written;
+}
+
+Result<void> Segment::write_back() {
+  TRY_DO(flush());
+  TRY_DO(write_back_log());
+  TRY_DO(offsets_.write_back());
+  return times_.write_back();
 }
 
 }  // namespace braid::storage

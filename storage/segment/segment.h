@@ -86,9 +86,12 @@ class Segment {
   Result<void> sync_log();
   /// As sync_log, and also the indexes.
   Result<void> sync();
-  /// For syncing many segments at once: flush() each, call FileSystem::sync_all, then pass the result to mark_synced().
-  Result<std::uint64_t> flush();
-  void mark_synced(std::uint64_t version);
+  /// Writes the buffered index entries to their files.
+  Result<void> flush();
+  /// Sends the records to the disk and waits; see write_back_file(). A failure counts as one of sync_log().
+  Result<void> write_back_log();
+  /// As write_back_log, and also the indexes.
+  Result<void> write_back();
 
   /// Reconciles the files with info() after a restart; required before appending, not before reading. If `adopted` is
   /// given, valid batches that follow without a gap are kept and passed to it. Any other trailing bytes are truncated,

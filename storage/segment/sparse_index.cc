@@ -6,6 +6,7 @@
 
 #include "protocol/wire/reader.h"
 #include "protocol/wire/writer.h"
+#include "storage/env/file_syncs.h"
 #include "storage/errors.h"
 
 namespace braid::storage {
@@ -79,6 +80,11 @@ Result<void> SparseIndex::flush(std::size_t bytes_min) {
   buffer_ = protocol::Bytes();
   unsynced_ = true;
   return protocol::ok();
+}
+
+Result<void> SparseIndex::write_back() {
+  if (const std::lock_guard lock(mutex_); !unsynced_) return protocol::ok();
+  return write_back_file(files_, path_);
 }
 
 Result<void> SparseIndex::sync() {

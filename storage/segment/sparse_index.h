@@ -44,6 +44,8 @@ class SparseIndex {
 
   /// Writes the buffered entries if they take at least `bytes_min`.
   Result<void> flush(std::size_t bytes_min = 1);
+  /// Sends the file to the disk if it has changed; see write_back_file().
+  Result<void> write_back();
   /// Fsyncs the file if it has changed.
   Result<void> sync();
   /// Keeps the first `count` entries. Creates the file if it is missing.

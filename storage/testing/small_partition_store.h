@@ -4,7 +4,7 @@
 
 namespace braid::storage {
 
-/// A deterministic PartitionStore that soon evicts batches and descriptors, uses syncfs, and rewrites its catalog.
+/// A deterministic PartitionStore that soon evicts batches and descriptors, syncs in rounds, and rewrites its catalog.
 inline PartitionOptions small_partition_options() {
   return {.recent_bytes = 2000,
           .open_files_max = 3,

@@ -25,12 +25,12 @@ class CountingFiles final : public PassingFileSystem {
     std::int64_t bytes = 0;
     std::int64_t writes = 0;
     std::int64_t largest_bytes = 0;
+    std::int64_t fsyncs = 0;
   };
   Counts units;
   Counts maps;
   Counts checkpoints;
   Counts others;
-  std::int64_t syncfs_calls = 0;
 
   Result<std::unique_ptr<File>> open(std::string_view path, OpenOptions options) override {
     TRY(std::unique_ptr<File> file, PassingFileSystem::open(path, options));
@@ -38,17 +38,16 @@ class CountingFiles final : public PassingFileSystem {
     return std::make_unique<CountingFile>(std::move(file), counts, &counts == &units);
   }
   Result<void> sync_directory(std::string_view /*directory*/) override { return protocol::ok(); }
-  Result<void> sync_all() override {
-    ++syncfs_calls;
-    return protocol::ok();
-  }
 
  private:
   class CountingFile final : public PassingFile {
    public:
     CountingFile(std::unique_ptr<File> file, Counts& counts, bool is_sparse)
         : PassingFile(std::move(file)), counts_(counts), is_sparse_(is_sparse) {}
-    Result<void> sync() override { return protocol::ok(); }
+    Result<void> sync() override {
+      ++counts_.fsyncs;
+      return protocol::ok();
+    }
 
    private:
     Result<std::size_t> write_some(std::uint64_t at, std::span<const ByteView> pieces) override {
@@ -120,7 +119,8 @@ TEST_P(StoreCost, QueueWriteOutKeepsPaceWithBatchesOfManyRecords) {
   const std::int64_t unit_bytes = batches * 400 * 20;
   EXPECT_GE(files_.units.bytes, unit_bytes - 2 * kQueueRoundFileBytes);
   EXPECT_LE(largest_burst_bytes_, 2 * kQueueRoundFileBytes);
-  EXPECT_LE(files_.syncfs_calls, 2 * unit_bytes / kQueueRoundFileBytes);
+  // A round fsyncs the last file of each of the four queues, and the files that it has filled.
+  EXPECT_LE(files_.units.fsyncs, 4 * (2 * unit_bytes / kQueueRoundFileBytes) + unit_bytes / (kQueueFileUnits * 20));
   print_count(static_cast<std::uint64_t>(largest_burst_bytes_), "bytes in the largest burst of queue write-out");
 
   const Bytes huge = make_batch({.count = 1'000'000});

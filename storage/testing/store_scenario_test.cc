@@ -245,8 +245,11 @@ TEST(StoreScenario, FullQueuesAreWrittenOutTogetherWhenEnoughHasGathered) {
   const PartitionId first = store.create("first");
   const PartitionId second = store.create("second");
   const PartitionId quiet = store.create("quiet");
-  const auto syncs = [&] { return store.files().calls(Operation::kSyncAll); };
-  const std::uint64_t before = syncs();
+  std::vector<std::string> synced;
+  store.files().observe([&](const MemoryCall& call) {
+    if (call.operation == Operation::kSync && call.path.starts_with("consumequeue/") && call.path.ends_with('0'))
+      synced.emplace_back(call.path);
+  });
   const auto waiting = [&](PartitionId id) { return store.store().state().partition(id)->queue.waiting_bytes(); };
   store.append(quiet);
   while (waiting(first) + waiting(second) + waiting(quiet) < 180 * sizeof(QueueRun)) {
@@ -254,10 +257,11 @@ TEST(StoreScenario, FullQueuesAreWrittenOutTogetherWhenEnoughHasGathered) {
     store.append(second);
     store.settle();
   }
-  EXPECT_EQ(syncs(), before) << "both are full, but not enough has gathered";
+  EXPECT_TRUE(synced.empty()) << "both are full, but not enough has gathered";
   for (int i = 0; i < 20; ++i) store.append(first);
   store.settle();
-  EXPECT_EQ(syncs(), before + 1) << "one sync for all";
+  store.files().observe({});
+  EXPECT_EQ(synced.size(), 2U) << "one fsync for each full queue";
   EXPECT_EQ(waiting(first), 0U);
   EXPECT_EQ(waiting(second), 0U);
   EXPECT_GT(waiting(quiet), 0U) << "it is not full";

@@ -165,11 +165,11 @@ TEST_F(StoreThreadsTest, InAsyncModeTheIntervalBringsTheSync) {
   EXPECT_TRUE(lane_.turn_until(*threads_, [&] { return synced() >= end; }));
 }
 
-TEST_F(StoreThreadsTest, AcknowledgementsDoNotWaitForSyncfs) {
+TEST_F(StoreThreadsTest, AcknowledgementsDoNotWaitForTheFsyncOfAQueue) {
   Gate gate;
   gate.close();
   files_.observe([&](const MemoryCall& call) {
-    if (call.operation == Operation::kSyncAll) gate.pass();
+    if (call.operation == Operation::kSync && call.path.starts_with("consumequeue/")) gate.pass();
   });
   open();
   // Many times the prepared blocks, over several log files.

@@ -172,7 +172,7 @@ class ConvertCommand {
       return "cannot give the target the owner of the source: " + done.error().message();
     fs::rename(staging, to_ / "shard-0");
     unfinished_ = false;
-    done = (*target_files)->sync_all();
+    done = storage::sync_directory_path(to_ / "shard-0");
     return done.has_error() ? "cannot fsync " + to_.string() + ": " + done.error().message() : "";
   }
 

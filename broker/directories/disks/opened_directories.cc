@@ -155,8 +155,7 @@ std::string OpenedDirectories::format(const SurveyedDirectory& empty) const {
     return "it cannot be created: " + error.message();
   const auto files = volumes_.open(shard_of(empty.path));
   if (files.has_error()) return files.error().message();
-  protocol::Result<void> saved = storage::save_directory_record(**files, empty.record);
-  if (saved.has_value()) saved = (*files)->sync_all();  // the new directories' own names
+  const protocol::Result<void> saved = storage::save_directory_record(**files, empty.record);
   return saved.has_error() ? "cannot write shard-0/directories: " + saved.error().message() : "";
 }
 

@@ -18,7 +18,9 @@ class PosixVolumes final : public Volumes {
   std::error_code create_directories(const std::string& path) override {
     std::error_code error;
     std::filesystem::create_directories(path, error);
-    return error;
+    if (error) return error;
+    // This also covers directories that a killed process has created.
+    return {storage::sync_directory_path(path).error().value(), std::system_category()};
   }
   protocol::Result<FileIdentity> identify(const std::string& path) override {
     struct stat status{};

@@ -22,6 +22,7 @@ class Volumes {
 
   /// The files below an existing directory.
   virtual protocol::Result<std::unique_ptr<storage::FileSystem>> open(const std::string& path) = 0;
+  /// Creates the missing directories of the path, and makes the path durable.
   virtual std::error_code create_directories(const std::string& path) = 0;
   /// Fails if nothing exists at the path.
   virtual protocol::Result<FileIdentity> identify(const std::string& path) = 0;

@@ -66,10 +66,6 @@ class FaultyFileSystem final : public storage::PassingFileSystem {
     disk_.delay(kSyncLatencyMax);
     return disk_.files->sync_directory(directory);
   }
-  Result<void> sync_all() override {
-    disk_.delay(kSyncLatencyMax);
-    return disk_.files->sync_all();
-  }
 
  private:
   FaultyDisk& disk_;

@@ -5,7 +5,6 @@
 #include "storage/consumequeue/consume_queue_format.h"
 #include "storage/consumequeue/limits.h"
 #include "storage/env/io_scheduler.h"
-#include "storage/env/sync_watch.h"
 #include "storage/gap_batch.h"
 #include "storage/limits.h"
 
@@ -120,14 +119,13 @@ std::unique_ptr<StoreChore> QueueWriteOut::next_chore() {
 }
 
 Result<void> QueueWriteOut::write(const std::vector<Item>& items) const {
-  SyncWatch watch(shard_.files);
   for (const Item& item : items) {
     const QueueName name = item.identity->queue_name();
     TRY_DO(shard_.queues.write(name, item.units));
     // Below the first file's end there is none to remove.
     if (item.begin.value >= kQueueFileUnits) TRY_DO(shard_.queues.trim(name, item.begin));
   }
-  return watch.sync_all();
+  return shard_.queues.sync();
 }
 
 void QueueWriteOut::finish(const std::vector<Item>& items, bool disk_full) {

@@ -12,7 +12,7 @@
 
 namespace braid::storage {
 
-/// Moves units from full queues in memory to their files. Each write-out ends with a syncfs, so they happen in rounds:
+/// Moves units from full queues in memory to their files. Each write-out fsyncs its files, so they happen in rounds:
 /// a round begins when enough has accumulated, in memory or in file bytes, and covers the queues that are full then.
 /// Used by the lane.
 class QueueWriteOut {
@@ -40,7 +40,7 @@ class QueueWriteOut {
 
   bool is_full(const ShardPartition& partition) const;
   void begin_round_if_due();
-  /// Maintenance thread. Writes the units of several queues, then syncs once for all.
+  /// Maintenance thread. Writes the units of several queues, then fsyncs their files together.
   Result<void> write(const std::vector<Item>& items) const;
   void finish(const std::vector<Item>& items, bool disk_full);
 

@@ -204,13 +204,13 @@ Result<void> QueueRebuild::discard(ConsumeQueueFiles& queues) {
 }
 
 Result<void> QueueRebuild::commit(ConsumeQueueFiles& queues) {
-  TRY_DO(sync_watch_.sync_all());
+  TRY_DO(queues.sync());
   for (const Target& target : targets_) {
     if (!target.name().is_staged) continue;
     is_spent_ = true;
     TRY_DO(queues.commit_staged(target.name()));
   }
-  return is_spent_ ? sync_watch_.sync_all() : protocol::ok();
+  return is_spent_ ? queues.sync() : protocol::ok();
 }
 
 QueueRebuild::Target* QueueRebuild::find(const EntryHeader& header) {

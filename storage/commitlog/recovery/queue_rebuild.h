@@ -13,7 +13,6 @@
 #include "storage/consumequeue/consume_queue.h"
 #include "storage/consumequeue/consume_queue_files.h"
 #include "storage/consumequeue/limits.h"
-#include "storage/env/sync_watch.h"
 #include "storage/limits.h"
 #include "storage/types.h"
 
@@ -96,7 +95,6 @@ class QueueRebuild {
   Result<void> write_out(ConsumeQueueFiles& queues, Target& target);
 
   const Source source_;
-  SyncWatch sync_watch_{source_.files};
   std::optional<LogScan> scan_;
   LogPosition to_;
   bool is_spent_ = false;

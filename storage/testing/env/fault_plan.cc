@@ -40,8 +40,6 @@ std::string_view name_of(Operation operation) {
       return "list";
     case Operation::kSyncDirectory:
       return "sync_directory";
-    case Operation::kSyncAll:
-      return "sync_all";
     case Operation::kLock:
       return "lock";
     case Operation::kSpace:

@@ -24,11 +24,10 @@ enum class Operation {
   kRemoveDirectory,
   kList,
   kSyncDirectory,
-  kSyncAll,
   kLock,
   kSpace,
 };
-inline constexpr std::size_t kOperations = 16;
+inline constexpr std::size_t kOperations = 15;
 
 std::string_view name_of(Operation operation);
 

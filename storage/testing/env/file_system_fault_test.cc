@@ -186,7 +186,6 @@ const std::vector<FailingCall>& failing_calls() {
       {Operation::kRemoveDirectory, [](FileSystem& files, File&) { return error_of(files.remove_directory("d")); }},
       {Operation::kList, [](FileSystem& files, File&) { return error_of(files.list("")); }},
       {Operation::kSyncDirectory, [](FileSystem& files, File&) { return error_of(files.sync_directory("")); }},
-      {Operation::kSyncAll, [](FileSystem& files, File&) { return error_of(files.sync_all()); }},
       {Operation::kLock, [](FileSystem& files, File&) { return error_of(files.lock("l")); }},
       {Operation::kSpace, [](FileSystem& files, File&) { return error_of(files.space()); }},
   };
@@ -272,21 +271,6 @@ TEST(FileFaults, ASecondSyncDoesNotBringBackWhatAFailedOneLost) {
   }
   EXPECT_GT(lost, 0U);
   EXPECT_LT(lost, 100U);
-}
-
-TEST(FileFaults, AFailedSyncOfAllFailsForEachFile) {
-  std::size_t lost = 0;
-  MemoryFileSystem files;
-  for (int i = 0; i < 20; ++i) put_text(files, "f" + std::to_string(i), 0, "data");
-  expect_ok(files.sync_directory(""));
-  files.plan(fault(Operation::kSyncAll, EIO));
-  EXPECT_EQ(files.sync_all().error(), errc::io_error);
-  expect_ok(files.sync_all());
-  const auto found = files.after_cut({CutVariant::kDropUnsynced, 0});
-  for (int i = 0; i < 20; ++i)
-    if (text_of(*found, "f" + std::to_string(i)) != "data") ++lost;
-  EXPECT_GT(lost, 0U);
-  EXPECT_LT(lost, 20U);
 }
 
 TEST(DiskFull, GrowingMeetsItAndRewritingDoesNot) {

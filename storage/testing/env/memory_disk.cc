@@ -227,10 +227,6 @@ void MemoryDisk::sync_files() {
   for (auto& [id, synced] : files_) synced.sync();
 }
 
-void MemoryDisk::fail_sync_all(SplitMix& random) {
-  for (auto& [id, failed] : files_) failed.fail_sync(random);
-}
-
 void MemoryDisk::give_space(std::uint64_t id) {
   nameless_.insert(id);
   if (holds_.contains(id)) return;

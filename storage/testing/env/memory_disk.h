@@ -52,7 +52,6 @@ class MemoryDisk {
   void sync_directory(std::uint64_t directory);
   void sync_names();
   void sync_files();
-  void fail_sync_all(SplitMix& random);
 
   DiskSpace space() const;
   void set_capacity(std::uint64_t bytes) { capacity_bytes_ = bytes; }

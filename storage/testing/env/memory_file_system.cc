@@ -59,18 +59,15 @@ Result<void> MemoryFileSystem::sync_directory(std::string_view directory) {
   const CallInProgress progress(*state_, {Operation::kSyncDirectory, directory, true});
   if (progress.failure()) return *progress.failure();
   TRY(const std::uint64_t id, state_->disk.find_directory(directory));
-  if (!state_->lies.sync_directory) state_->disk.sync_directory(id);
+  if (!state_->lies.sync_directory || !directory.starts_with(state_->lies.below)) state_->disk.sync_directory(id);
   return protocol::ok();
 }
 
 Result<void> MemoryFileSystem::sync_all() {
-  const CallInProgress progress(*state_, {Operation::kSyncAll, "", true});
-  if (progress.failure()) {
-    if (progress.struck()) state_->disk.fail_sync_all(state_->chance);
-    return *progress.failure();
-  }
-  if (!state_->lies.sync && !state_->lies.sync_all) state_->disk.sync_files();
-  if (!state_->lies.sync_directory) state_->disk.sync_names();
+  const std::lock_guard lock(state_->mutex);
+  if (!state_->has_power) return file_error(EIO);
+  state_->disk.sync_files();
+  state_->disk.sync_names();
   return protocol::ok();
 }
 

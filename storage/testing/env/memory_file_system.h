@@ -29,9 +29,9 @@ struct MemoryCall {
 
 /// Syncs that claim success and do nothing: the mutations that every power-cut test must notice.
 struct Lies {
-  bool sync = false;            // File::sync and sync_all
-  bool sync_directory = false;  // and the names of sync_all
-  bool sync_all = false;        // of the files; File::sync does what it should
+  bool sync = false;  // File::sync
+  bool sync_directory = false;
+  std::string_view below = {};  // limits both to the paths with this prefix, which must be a literal
 };
 
 struct MemoryState;
@@ -54,9 +54,11 @@ class MemoryFileSystem final : public FileSystem {
   Result<void> remove_directory(std::string_view path) override;
   Result<std::vector<DirectoryEntry>> list(std::string_view directory) override;
   Result<void> sync_directory(std::string_view directory) override;
-  Result<void> sync_all() override;
   Result<std::unique_ptr<FileLock>> lock(std::string_view path) override;
   Result<DiskSpace> space() override;
+
+  /// Makes every file and directory durable, to set up a test. It fails only without power.
+  Result<void> sync_all();
 
   /// After `changes` more calls that change the disk every call fails with ENODEV, until restart().
   void cut_power_after(std::uint64_t changes);

@@ -105,7 +105,7 @@ Result<void> MemoryHandle::sync() {
     if (progress.struck()) state_->disk.fail_sync(file_, state_->chance);
     return *progress.failure();
   }
-  if (!state_->lies.sync) state_->disk.sync(file_);
+  if (!state_->lies.sync || !path_.starts_with(state_->lies.below)) state_->disk.sync(file_);
   return protocol::ok();
 }
 

@@ -1,0 +1,90 @@
+#include "storage/env/file_syncs.h"
+
+#include <cerrno>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "storage/env/io_admission.h"
+#include "storage/env/io_scheduler.h"
+
+namespace braid::storage {
+namespace {
+
+/// The data of a paced thread is already on its way to the disk, so most of its fsyncs only flush the disk's cache.
+/// With a permit for each, a job would spend most of its share of a busy disk on waiting for them.
+constexpr std::size_t kFsyncsPerPermit = 8;
+
+Result<void> sync_each_path(const PathSet& paths, const auto& sync) {
+  std::optional<IoPermit> permit;
+  std::size_t count = 0;
+  for (const std::string& path : paths) {
+    if (count++ % kFsyncsPerPermit == 0) permit.emplace(kIoOperationBytes);
+    const Result<void> synced = sync(path);
+    if (is_disk_full(synced)) return file_error(EIO);
+    if (synced.has_error() && !is_missing(synced.error())) return synced;
+  }
+  return protocol::ok();
+}
+
+/// Collects the files of a directory, and with `recurses` also those of its subdirectories.
+Result<void> collect_sync_paths(FileSystem& files, const std::string& directory, bool recurses, PathSet& paths,
+                                PathSet& directories) {
+  const auto entries = files.list(directory);
+  if (entries.has_error()) return is_missing(entries.error()) ? protocol::ok() : entries.error();
+  directories.insert(directory);
+  const std::string prefix = directory.empty() ? directory : directory + "/";
+  for (const DirectoryEntry& entry : *entries) {
+    if (entry.kind == FileKind::kFile) paths.insert(prefix + entry.name);
+    if (entry.kind == FileKind::kDirectory && recurses)
+      TRY_DO(collect_sync_paths(files, prefix + entry.name, recurses, paths, directories));
+  }
+  return protocol::ok();
+}
+
+Result<void> sync_listing(FileSystem& files, const std::string& directory, bool recurses) {
+  PathSet paths;
+  PathSet directories;
+  TRY_DO(collect_sync_paths(files, directory, recurses, paths, directories));
+  TRY_DO(sync_files(files, paths));
+  return sync_directories(files, directories);
+}
+
+}  // namespace
+
+Result<void> sync_files(FileSystem& files, const PathSet& paths) {
+  // The fsync of a file whose data is still in memory commits the journal again. A paced thread has left no such file.
+  if (!IoScope::is_paced()) {
+    for (const std::string& path : paths) {
+      const auto file = files.open(path, {.mode = OpenMode::kWrite});
+      if (file.has_error() && !is_missing(file.error())) return file.error();
+      if (file.has_value()) (*file)->start_write_back();
+    }
+  }
+  return sync_each_path(paths, [&](const std::string& path) -> Result<void> {
+    TRY(const std::unique_ptr<File> file, files.open(path, {.mode = OpenMode::kWrite}));
+    return file->sync();
+  });
+}
+
+Result<void> sync_directories(FileSystem& files, const PathSet& directories) {
+  return sync_each_path(directories, [&](const std::string& directory) { return files.sync_directory(directory); });
+}
+
+Result<void> sync_directory_and_files(FileSystem& files, const std::string& directory) {
+  return sync_listing(files, directory, false);
+}
+
+Result<void> sync_tree(FileSystem& files, const std::string& directory) { return sync_listing(files, directory, true); }
+
+Result<void> write_back_file(File& file) { return file.write_back({0, INT64_MAX}); }
+
+Result<void> write_back_file(FileSystem& files, std::string_view path) {
+  const auto file = files.open(path, {.mode = OpenMode::kWrite});
+  if (file.has_error()) return is_missing(file.error()) ? protocol::ok() : file.error();
+  return write_back_file(**file);
+}
+
+}  // namespace braid::storage
