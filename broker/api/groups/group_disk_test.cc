@@ -17,13 +17,13 @@ namespace braid::broker::group_disk_test {
 namespace {
 
 /// Commits an offset of t-0 for g, and asks for all that g has; neither is waited for.
-void send_commit(TestNode& node, std::int64_t offset, const Membership& as = {}) {
+void send_commit(TestNode& node, std::int64_t offset, const Membership& as = {}, std::string_view group = "g") {
   OffsetCommitRequest::Partition partition;
   partition.committed_offset = offset;
   partition.committed_metadata = "";
   const OffsetCommitRequest::Topic topic{"t", {}, {&partition, 1}};
   OffsetCommitRequest request;
-  request.group_id = "g";
+  request.group_id = group;
   request.generation_id_or_member_epoch = as.generation;
   request.member_id = as.id;
   request.topics = {&topic, 1};
@@ -120,15 +120,15 @@ TEST(GroupDisk, PipelinedCommitsKeepTheirOrderWhileTheLogHasNoSpace) {
   create_topic(node, "t");
   store.refusal = storage::StorageErrc::not_yet;
   for (const std::int64_t offset : {1, 2, 3}) send_commit(node, offset);
+  send_commit(node, 4, {}, "h");  // its log is another one, which could take it at once
   bool all_started = false;
   boost::asio::post(node.node().lane.loop(), [&] { all_started = true; });
   node.run_until([&] { return all_started; });
+  EXPECT_EQ(std::ranges::count_if(node.node().groups.logs(), [](const auto& log) { return log->decision_waits(); }), 1);
   store.refusal.reset();
   node.node().lane.wake_moved();
-  node.run_until([&] { return !node.log_of_g().decision_waits(); });
-  send_commit(node, 4);  // the log is free again, and two earlier commits have yet to notice
   for (int i = 0; i < 4; ++i) node.answer();
-  EXPECT_EQ(fetch(node).offset, 4);
+  EXPECT_EQ(fetch(node).offset, 3);
   EXPECT_EQ(node.node().lane.pending().size(), 0U);
 }
 
