@@ -128,6 +128,8 @@ std::unique_ptr<StoreChore> CommitLogBackground::choose_chore() {
   const bool allocates = !allocates_concurrently() && (!queue_write_out_.is_overloaded() || retry_at_);
   if (allocates && !retry_at_ && blocks_.is_short()) chore = allocation_chore();
   if (!chore) chore = dead_files_.next_chore(checkpoints_.freed_may_go(), !may_grow);
+  // A log in reused files allocates nothing, so it is another write that finds the disk full.
+  if (!chore && (retry_at_ || shard_.progress.waits_for_space())) chore = blocks_.shrink_pool_chore();
   if (!chore) chore = removal_chore();
   if (!chore) chore = queue_trim_.next_chore(shard_.progress.synced());
   if (!chore) chore = queue_formats_.removal_chore();

@@ -277,13 +277,15 @@ Result<void> ConsumeQueueFiles::own_directory(const QueueName& name) {
     TRY_DO(remove_topic(name.topic));
     TRY_DO(topics_.make(name.topic, name.topic_id));
   }
-  files_.add(topics_.id_path(name.topic));  // a killed process may have written it without an fsync
+  // A killed process may have written the id without an fsync.
+  if (tracked_topics_.emplace(name.topic).second) files_.add(topics_.id_path(name.topic));
   owned_topic_ = name.topic;
   owned_id_ = name.topic_id;
   return protocol::ok();
 }
 
 Result<void> ConsumeQueueFiles::remove_topic(std::string_view topic) {
+  tracked_topics_.erase(std::string(topic));
   owned_topic_.clear();
   TRY_DO(remove_tree(files_, topics_.path(topic)));
   open_files_.forget(topics_.path(topic));

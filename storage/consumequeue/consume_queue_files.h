@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -110,6 +111,7 @@ class ConsumeQueueFiles {
   protocol::Bytes buffer_;   // for units on their way
   std::string owned_topic_;  // whose directory was found, or made, with owned_id_ last; "": of none
   TopicId owned_id_;
+  std::set<std::string, std::less<>> tracked_topics_;  // whose id file this process has synced, or is about to
 };
 
 }  // namespace braid::storage

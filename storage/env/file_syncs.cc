@@ -29,27 +29,17 @@ Result<void> sync_each_path(const PathSet& paths, const auto& sync) {
   return protocol::ok();
 }
 
-/// Collects the files of a directory, and with `recurses` also those of its subdirectories.
-Result<void> collect_sync_paths(FileSystem& files, const std::string& directory, bool recurses, PathSet& paths,
-                                PathSet& directories) {
+/// Collects the files of a directory and its subdirectories.
+Result<void> collect_sync_paths(FileSystem& files, const std::string& directory, PathSet& paths, PathSet& directories) {
   const auto entries = files.list(directory);
   if (entries.has_error()) return is_missing(entries.error()) ? protocol::ok() : entries.error();
   directories.insert(directory);
   const std::string prefix = directory.empty() ? directory : directory + "/";
   for (const DirectoryEntry& entry : *entries) {
     if (entry.kind == FileKind::kFile) paths.insert(prefix + entry.name);
-    if (entry.kind == FileKind::kDirectory && recurses)
-      TRY_DO(collect_sync_paths(files, prefix + entry.name, recurses, paths, directories));
+    if (entry.kind == FileKind::kDirectory) TRY_DO(collect_sync_paths(files, prefix + entry.name, paths, directories));
   }
   return protocol::ok();
-}
-
-Result<void> sync_listing(FileSystem& files, const std::string& directory, bool recurses) {
-  PathSet paths;
-  PathSet directories;
-  TRY_DO(collect_sync_paths(files, directory, recurses, paths, directories));
-  TRY_DO(sync_files(files, paths));
-  return sync_directories(files, directories);
 }
 
 }  // namespace
@@ -73,11 +63,13 @@ Result<void> sync_directories(FileSystem& files, const PathSet& directories) {
   return sync_each_path(directories, [&](const std::string& directory) { return files.sync_directory(directory); });
 }
 
-Result<void> sync_directory_and_files(FileSystem& files, const std::string& directory) {
-  return sync_listing(files, directory, false);
+Result<void> sync_tree(FileSystem& files, const std::string& directory) {
+  PathSet paths;
+  PathSet directories;
+  TRY_DO(collect_sync_paths(files, directory, paths, directories));
+  TRY_DO(sync_files(files, paths));
+  return sync_directories(files, directories);
 }
-
-Result<void> sync_tree(FileSystem& files, const std::string& directory) { return sync_listing(files, directory, true); }
 
 Result<void> write_back_file(File& file) { return file.write_back({0, INT64_MAX}); }
 

@@ -22,10 +22,7 @@ Result<void> sync_files(FileSystem& files, const PathSet& paths);
 /// Makes the names in the directories durable.
 Result<void> sync_directories(FileSystem& files, const PathSet& directories);
 
-/// Makes the files and names in a directory durable, whichever process wrote them. Subdirectories are not entered.
-Result<void> sync_directory_and_files(FileSystem& files, const std::string& directory);
-
-/// The same for a directory and all directories below it. Symbolic links are not followed.
+/// Makes all files and names below a directory durable, whichever process wrote them. Symbolic links are not followed.
 Result<void> sync_tree(FileSystem& files, const std::string& directory);
 
 /// Sends all dirty pages of a file to the disk and waits. If several threads do this for many files before the first

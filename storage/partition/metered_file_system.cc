@@ -14,6 +14,12 @@ class MeteredFileSystem::MeteredFile final : public PassingFile {
   Result<void> sync() override {
     return meter_.measure([this] { return PassingFile::sync(); });
   }
+  /// It waits, so it can consume the error that the next fsync would have reported.
+  Result<void> write_back(FileRange range) override {
+    const Result<void> written = PassingFile::write_back(range);
+    if (written.has_error()) meter_.sync_failed_ = true;
+    return written;
+  }
 
  private:
   Result<std::size_t> read_some(std::uint64_t at, MutableBytes into) override {

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <map>
 #include <memory>
@@ -174,6 +175,18 @@ TEST(PartitionCrash, RecordsThatWereRecoveredAfterAKillSurviveAPowerLoss) {
       ASSERT_EQ(recovered_ends(*disk), ends) << "seed " << seed;
     }
   }
+}
+
+TEST(PartitionCrash, RecoveryAfterAKillSyncsNoFileOfAnotherProgram) {
+  MemoryFileSystem files;
+  PartitionReport report;
+  const auto store = PartitionStore::open(files, small_partition_options(), report).value();
+  RandomOperations operations(1, {});
+  for (int i = 0; i < 40; ++i) ASSERT_EQ(operations.step(*store), "");
+  const auto killed = files.after_cut({CutVariant::kKeepAll});
+  ASSERT_TRUE(killed->open("backup.tar", {.mode = OpenMode::kCreate}).has_value());
+  killed->plan({.operation = Operation::kOpen, .path_prefix = "backup.tar", .error = EACCES});
+  EXPECT_TRUE(PartitionStore::open(*killed, small_partition_options(), report).has_value());
 }
 
 TEST(PartitionCrash, NoticesEachKindOfMissingSync) {

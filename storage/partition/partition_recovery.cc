@@ -24,8 +24,14 @@ Result<void> refuse(PartitionReport& report, std::string path, std::string text,
 /// Brings one partition directory in line with its catalog entry, and adopts the batches written since.
 class DirectoryRecovery {
  public:
-  DirectoryRecovery(FileCache& cache, CatalogEntry entry, bool rebuild, PartitionReport& report)
-      : cache_(cache), files_(cache.file_system()), entry_(std::move(entry)), rebuild_(rebuild), report_(report) {}
+  /// `unsynced` receives the files that a killed process or this recovery may have changed since their last fsync.
+  DirectoryRecovery(FileCache& cache, CatalogEntry entry, bool rebuild, PartitionReport& report, PathSet& unsynced)
+      : cache_(cache),
+        files_(cache.file_system()),
+        entry_(std::move(entry)),
+        rebuild_(rebuild),
+        report_(report),
+        unsynced_(unsynced) {}
 
   Result<RecoveredPartition> run(bool start_new_epoch) {
     TRY_DO(list_files());
@@ -40,6 +46,8 @@ class DirectoryRecovery {
                                             partition_metadata_text(entry_.spec.topic));
       if (!is_disk_full(updated)) TRY_DO(updated);
     }
+    for (const char* const name : {kPartitionMetadataName, kEpochCheckpointName})
+      unsynced_.insert(entry_.directory + name);
     auto log = std::make_shared<PartitionLog>(cache_, std::move(entry_), std::move(segments_));
     TRY_DO(log->write_epochs());
     return RecoveredPartition{std::move(log), changed_};
@@ -114,7 +122,12 @@ class DirectoryRecovery {
           {path, std::to_string(result->truncated_bytes) + " bytes from offset " +
                      std::to_string(segment->info().end.value) + " on do not continue the log" +
                      (result->copy_path.empty() ? "" : " (saved as " + result->copy_path + ")")});
-    changed_ = changed_ || rebuild_ || result->reindexed || result->truncated_bytes > 0 || segment->info() != known;
+    const bool is_changed = rebuild_ || result->reindexed || result->truncated_bytes > 0 || segment->info() != known;
+    changed_ = changed_ || is_changed;
+    if (is_changed || may_have_grown) {
+      for (const char* const suffix : {kLogSuffix, kOffsetIndexSuffix, kTimeIndexSuffix})
+        unsynced_.insert(stem(known.base) + suffix);
+    }
     unused_.erase(known.base);
     segments_.push_back(segment);
     return protocol::ok();
@@ -146,6 +159,7 @@ class DirectoryRecovery {
   CatalogEntry entry_;
   const bool rebuild_;
   PartitionReport& report_;
+  PathSet& unsynced_;
   std::set<Offset> logs_;    // base offsets of the .log files
   std::set<Offset> unused_;  // base offsets of all segment files that are not in segments_
   SegmentList segments_;
@@ -213,12 +227,6 @@ Result<void> delete_unlisted(FileSystem& files, const std::vector<DirectoryEntry
   return files.sync_directory("");
 }
 
-Result<void> sync_recovered(FileSystem& files, IoPool& pool, const std::vector<CatalogEntry>& entries) {
-  TRY_DO(
-      pool.run(entries.size(), [&](std::size_t i) { return sync_directory_and_files(files, entries[i].directory); }));
-  return sync_directory_and_files(files, "");
-}
-
 void merge(const PartitionReport& part, PartitionReport& whole) {
   for (const auto list : {&PartitionReport::errors, &PartitionReport::repairs, &PartitionReport::discarded})
     (whole.*list).insert((whole.*list).end(), (part.*list).begin(), (part.*list).end());
@@ -237,9 +245,10 @@ Result<std::vector<RecoveredPartition>> recover_partitions(FileCache& cache, Cat
 
   std::vector<RecoveredPartition> partitions(entries.size());
   std::vector<PartitionReport> reports(entries.size());
+  std::vector<PathSet> unsynced(entries.size());
   const Result<void> recovered = pool.run(entries.size(), [&](std::size_t i) -> Result<void> {
     // Records that consumers saw may be lost without a trace. A new leader epoch lets them detect it.
-    auto partition = DirectoryRecovery(cache, entries[i], options.rebuild, reports[i])
+    auto partition = DirectoryRecovery(cache, entries[i], options.rebuild, reports[i], unsynced[i])
                          .run(options.raises_epochs && catalog.run_state() == RunState::kAsyncWrites);
     if (partition.has_error() && reports[i].errors.empty())
       reports[i].errors.push_back({entries[i].directory, partition.error().message()});
@@ -248,9 +257,17 @@ Result<std::vector<RecoveredPartition>> recover_partitions(FileCache& cache, Cat
   });
   for (const PartitionReport& part : reports) merge(part, report);
   TRY_DO(recovered);
-  // After a kill, any file may differ between the page cache and the disk, also by a truncation or deletion.
-  if (catalog.run_state() != RunState::kClosed || std::ranges::any_of(partitions, &RecoveredPartition::changed))
-    TRY_DO(sync_recovered(files, pool, entries));
+  // After a kill, the page cache may differ from the disk in any partition, also by a truncation or deletion.
+  const bool was_killed = catalog.run_state() != RunState::kClosed;
+  TRY_DO(pool.run(entries.size(), [&](std::size_t i) -> Result<void> {
+    if (!was_killed && !partitions[i].changed) return protocol::ok();
+    TRY_DO(sync_files(files, unsynced[i]));
+    return sync_directories(files, {entries[i].directory});
+  }));
+  if (was_killed || std::ranges::any_of(partitions, &RecoveredPartition::changed)) {
+    TRY_DO(sync_files(files, {kCatalogPath, "identity"}));
+    TRY_DO(sync_directories(files, {""}));
+  }
   return partitions;
 }
 

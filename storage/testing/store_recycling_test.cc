@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -205,6 +206,18 @@ TEST_F(StorePool, GrowsAndShrinksWithTheLiveFiles) {
   EXPECT_EQ(pooled_files(), 3);
   expire(kept_);
   EXPECT_EQ(pooled_files(), 1);
+}
+
+TEST_F(StorePool, GivesUpItsSurplusWhenAnotherWriteFindsTheDiskFull) {
+  expire(expiring_);
+  ASSERT_EQ(pooled_files(), 3);
+  store_.files().plan({.operation = Operation::kMakeDirectory, .path_prefix = "consumequeue", .error = ENOSPC});
+  const PartitionId added = store_.create("added");
+  for (int i = 0; i < 2000 && pooled_files() == 3; ++i) {
+    store_.append(added, 100);
+    store_.settle();
+  }
+  EXPECT_EQ(pooled_files(), 2);
 }
 
 TEST_F(StorePool, HasOneFileOnANearlyFullDisk) {

@@ -130,16 +130,20 @@ std::unique_ptr<StoreChore> BlockSupply::space_chore() {
   if (reserve_.is_released()) appended_bytes_ = 0;  // preallocation grows gradually again, together with the reserve
   const bool lacks_space = rolled_file_ || reserve_.is_released() || allocation_failed_;
   if (pool_.size() > (lacks_space ? 0 : pool_capacity())) {
-    const LogPosition pooled = pool_.back();
-    pool_.pop_back();
     allocation_failed_ = false;  // the next attempt may succeed without the reserve
-    return std::make_unique<FreeSpace>([this, pooled] { return remove_tree(shard_.files, pooled_file_path(pooled)); });
+    return delete_pooled_chore();
   }
   // Offset commits can use up the blocks that are kept back, and then nothing could be deleted any more.
   if (std::exchange(allocation_failed_, false) && ahead_bytes() < shard_.options.essential_bytes / 4 &&
       reserve_.held_bytes() > 0)
     return std::make_unique<FreeSpace>([this] { return reserve_.release(); });
   return rolled_file_ ? roll_chore(*std::exchange(rolled_file_, std::nullopt)) : nullptr;
+}
+
+std::unique_ptr<StoreChore> BlockSupply::delete_pooled_chore() {
+  const LogPosition pooled = pool_.back();
+  pool_.pop_back();
+  return std::make_unique<FreeSpace>([this, pooled] { return remove_tree(shard_.files, pooled_file_path(pooled)); });
 }
 
 std::unique_ptr<StoreChore> BlockSupply::roll_chore(LogPosition file) {

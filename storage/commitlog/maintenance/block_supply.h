@@ -43,6 +43,8 @@ class BlockSupply {
   bool is_short() const { return ahead_bytes() < target_bytes() / 2; }
   /// Null: enough is ahead.
   std::unique_ptr<StoreChore> next_chore();
+  /// For a full disk: deletes a pooled file, unless that is the only one. Otherwise null.
+  std::unique_ptr<StoreChore> shrink_pool_chore() { return pool_.size() > 1 ? delete_pooled_chore() : nullptr; }
   /// Calls `close_file` once the next file has blocks, although the active one is not full. If that is not possible
   /// now, the request is dropped.
   void roll(std::function<void()> close_file);
@@ -63,6 +65,7 @@ class BlockSupply {
   std::int64_t ahead_bytes() const;
   BlockPreparation piece(std::int64_t bytes) const;
   std::unique_ptr<StoreChore> space_chore();
+  std::unique_ptr<StoreChore> delete_pooled_chore();
   std::unique_ptr<StoreChore> roll_chore(LogPosition file);
   void finish_roll(LogPosition file, LogPosition allocated);
   std::unique_ptr<StoreChore> reuse_chore();

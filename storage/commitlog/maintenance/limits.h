@@ -36,7 +36,7 @@ inline constexpr std::int64_t kLogBytesPerTrialByte = 50;
 
 /// Beyond the first, one freed file is kept for so many live ones, so that the pool shrinks with the log.
 inline constexpr std::size_t kLiveFilesPerPooledFile = 8;
-/// Such a file is kept only while this share of the disk is free. The cleaner starts to reclaim space at a fifth.
+/// Such a file is kept only if this share of the disk is free then. The cleaner starts to reclaim space at a fifth.
 inline constexpr double kFreeShareForPoolMin = 0.3;
 
 }  // namespace braid::storage
