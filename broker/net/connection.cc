@@ -186,6 +186,7 @@ asio::awaitable<void> Connection::run() {
       co_await wait_for_room();
     }
   }
+  session_.discard_input();
 }
 
 asio::awaitable<void> Connection::read_once() {

@@ -80,6 +80,7 @@ void ConnectionSet::start(std::shared_ptr<Connection> connection) {
 
 void ConnectionSet::finished(const std::shared_ptr<Connection>& connection) {
   connections_.erase(connection);
+  if (connection->session().awaits_deep_pipeline()) closed_pipelines_.push_back(connection);
   log_ending(*connection);
   events_.closed(connection->peer());
   report_if_drained();
@@ -172,7 +173,8 @@ void ConnectionSet::report_if_drained() {
 }
 
 void ConnectionSet::sweep_later() {
-  if (sweeping_ || (connections_.empty() && (draining_ || misbehaviour_rate_.left_out() == 0))) return;
+  const bool has_leftovers = misbehaviour_rate_.left_out() > 0 || !closed_pipelines_.empty();
+  if (sweeping_ || (connections_.empty() && (draining_ || !has_leftovers))) return;
   sweeping_ = true;
   sweep_timer_.expires_after(sweep_period_);
   sweep_timer_.async_wait([this, due = clock_.now() + sweep_period_](const error_code& error) {
@@ -188,6 +190,7 @@ void ConnectionSet::sweep_later() {
 void ConnectionSet::sweep() {
   const protocol::Instant now = clock_.now();
   for (const auto& connection : connections_) connection->check_deadline(now);
+  std::erase_if(closed_pipelines_, [](const auto& closed) { return !closed->session().awaits_deep_pipeline(); });
   tell_left_out(misbehaviour_rate_.admit_left_out(now));
 }
 

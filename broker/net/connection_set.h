@@ -71,6 +71,9 @@ class ConnectionSet {
   bool draining_ = false;
   bool reported_ = false;  // that it is drained
   std::unordered_set<std::shared_ptr<Connection>> connections_;
+  /// Closed connections that keep their share of the pipeline memory until their requests have completed. Otherwise a
+  /// client could get a new share by reconnecting. That memory bounds their number.
+  std::vector<std::shared_ptr<Connection>> closed_pipelines_;
 };
 
 }  // namespace braid::broker

@@ -20,6 +20,9 @@ bool Session::has_pipeline_memory() const {
   const std::size_t bytes = replies_.memory_bytes();
   if (bytes >= kPipelineBytesPerConnection || replies_.ready_memory_bytes() >= kReplyBytesQueuedMax) return false;
   if (replies_.in_flight() < kShallowPipelineRequestsMax) return true;
+  // Requests that wait for log space hold request memory, which all other clients need too.
+  const ByteBudget& request_bytes = dispatcher_.request_bytes();
+  if (request_bytes.used_bytes() >= request_bytes.limit_bytes() / 2) return false;
   const std::size_t others_bytes = pipeline_budget_->used_bytes() - pipeline_share_.bytes();
   return others_bytes + 2 * bytes < pipeline_budget_->limit_bytes();
 }
@@ -30,6 +33,12 @@ void Session::update_pipeline_share() {
 
 bool Session::holds_scarce_pipeline_memory() const {
   return pipeline_share_.bytes() > 0 && pipeline_budget_->used_bytes() > pipeline_budget_->limit_bytes() / 2;
+}
+
+void Session::discard_input() {
+  received_.consume(received_.size_bytes());
+  frame_waits_ = false;
+  settle_memory();
 }
 
 bool Session::may_start(protocol::ByteView frame) const {
@@ -164,6 +173,7 @@ void Session::sent(std::size_t bytes, Instant now) {
 
 void Session::complete(ReplySlot slot, Completion completion, Instant now) {
   if (auto* refusal = std::get_if<Refusal>(&completion)) {
+    ++refused_count_;
     end({true, std::move(refusal->reason)});
   } else if (auto* reply = std::get_if<Reply>(&completion)) {
     if (replies_.queued_bytes() == 0) {
@@ -285,6 +295,7 @@ void Session::handle_frame(protocol::MutableBytes frame, Instant now) {
   if (account_) account_->begin_request();
   Answer answer = dispatcher_.dispatch({client_, address_, slot, received_.memory_ending_with(frame)}, frame);
   if (auto* refusal = std::get_if<Refusal>(&answer)) {
+    ++refused_count_;
     end({true, std::move(refusal->reason)});
     return;
   }

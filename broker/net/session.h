@@ -90,6 +90,10 @@ class Session {
   bool takes_too_slowly(protocol::Instant now);
   /// Whether it holds a part of the loop's memory for deep pipelines while less than half of that is left.
   bool holds_scarce_pipeline_memory() const;
+  /// Whether it has a deep pipeline whose requests have not all completed. They hold memory even without a socket.
+  bool awaits_deep_pipeline() const { return pipeline_share_.bytes() > 0 && replies_.unfulfilled() > refused_count_; }
+  /// Frees the bytes that have been received but not handled, for a session whose socket is closed.
+  void discard_input();
 
   /// Where to read them while a frame is incomplete; empty: anywhere, and then received_elsewhere().
   protocol::MutableBytes own_room();
@@ -182,6 +186,7 @@ class Session {
   const ServedApi* pipelined_api_ = nullptr;     // of the last request that was started, if its API is pipelined
   std::size_t missing_bytes_ = 0;                // of the frame whose beginning is in received_
   std::size_t last_frame_bytes_ = 0;
+  std::size_t refused_count_ = 0;  // their slots are never fulfilled
   ReceiveBuffer received_;
   ReplyQueue replies_;
   ByteShare held_;

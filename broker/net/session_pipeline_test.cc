@@ -103,6 +103,25 @@ TEST_F(SessionPipelineTest, DeepPipelinesShareALoopsMemoryAndLeaveShallowOnesAlo
   EXPECT_EQ(shared_bytes(), 0U);
 }
 
+TEST_F(SessionPipelineTest, DeepPipelinesLeaveHalfOfTheRequestMemoryToOthers) {
+  ByteShare used(dispatcher_.request_bytes(), 0);
+  used.become(dispatcher_.request_bytes().limit_bytes() / 2);
+  Session& session = connect();
+  send(session, ApiKey::kProduce, 100);
+  EXPECT_EQ(session.replies().in_flight(), kShallowPipelineRequestsMax);
+}
+
+TEST_F(SessionPipelineTest, AnEndedSessionAwaitsAllRequestsButTheRefusedOnes) {
+  Session& session = connect();
+  send(session, ApiKey::kProduce, 100);
+  session.complete(ReplySlot{0}, Refusal{"invalid"}, {});
+  for (std::uint64_t slot = 1; slot < 100; ++slot) {
+    EXPECT_TRUE(session.awaits_deep_pipeline());
+    session.complete(ReplySlot{slot}, NoReply{}, {});
+  }
+  EXPECT_FALSE(session.awaits_deep_pipeline());
+}
+
 TEST_F(SessionPipelineTest, ARequestWaitsForTheResponsesOfAnyOtherApi) {
   struct Case {
     ApiKey first;

@@ -149,6 +149,34 @@ class Overload(unittest.TestCase):
             self.assertEqual(appended(broker), 1 + connections * count)
             self.assertLess(grown, (32 * int(LOOPS) + 48) * MIB, "32 MiB for each loop, and what the allocator and the log keep")
 
+    def test_a_client_gets_no_new_memory_by_reconnecting(self):
+        retries = produce_request("t", 0, record_batch(producer=5, sequence=0), acks=1) * 3000  # they take no space in the log
+        with Faults() as faults, Broker({**SETTINGS, "loop.threads": 1}, environment=faults.environment) as broker, Client(broker.port) as other:
+            create_topic(broker.port, "t", partitions=1)
+            self.assertEqual(produce(other, "t", 0).error, 0)
+            faults.begin("syncs-wait")
+            for _ in range(30):
+                with Client(broker.port) as client, contextlib.suppress(TimeoutError):
+                    client.socket.settimeout(0.2)
+                    client.socket.sendall(retries)
+                    client.socket.shutdown(socket.SHUT_WR)
+                    client.socket.recv(1)
+            started = scrape(broker).sum("kafka_server_brokertopicmetrics_totalproducerequests_total", topic="t")
+            self.assertLess(started, 32 * MIB // 1024, "each request counts for over 1 KiB")
+            self.assertGreater(started, 1000)
+
+    def test_deep_pipelines_leave_request_memory_for_other_clients(self):
+        requests = produce_request("t", 0, record_batch(value=bytes(4096)), timeout_ms=600_000) * 5000
+        settings = {**SETTINGS, "commitlog.tail.bytes": MIB, "queued.max.request.bytes": 8 * MIB}
+        with Faults() as faults, Broker(settings, environment=faults.environment) as broker, Client(broker.port) as other:
+            create_topic(broker.port, "t", partitions=1)
+            self.assertEqual(produce(other, "t", 0).error, 0)
+            faults.begin("syncs-wait")
+            with sending([Client(broker.port)], requests):
+                eventually(lambda: appended(broker) > 100, "the log's buffer fills")
+                for _ in range(1000):
+                    self.assertEqual(other.exchange(api_versions())[1], 0)
+
     def test_clients_that_read_no_responses_lose_the_memory_for_pipelines(self):
         requests = api_versions() * 20_000
         settings = {**SETTINGS, "loop.threads": 1, "socket.send.buffer.bytes": 4096}
