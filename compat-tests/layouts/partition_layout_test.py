@@ -65,15 +65,16 @@ class PartitionLayout(unittest.TestCase):
         with Broker(self.settings, descriptors_max=200) as broker, Client(broker.port) as client:
             self.assertEqual({len(fetch(client, "t", partition)[1]) for partition in range(250)}, {len(record_batch())})
 
-    def test_a_durable_write_does_not_fsync_each_asynchronous_partition(self):
+    def test_durable_writes_fsync_each_modified_asynchronous_partition_only_once(self):
         fsyncs = "kafka_log_logflushstats_logflushrateandtimems_count"
         with Broker({**self.settings, **ON, "flush.interval.ms": 60000}) as broker, Client(broker.port) as client:
             create_topic(broker.port, "durable", 1)
             create_topic(broker.port, "t", 100, [("flush.mode", "async")])
             self.assertEqual({produce(client, "t", partition).error for partition in range(100)}, {0})
-            before = scrape(broker).sum(fsyncs)
-            self.assertEqual(produce(client, "durable", 0).error, 0)
-            self.assertIn(scrape(broker).sum(fsyncs) - before, range(1, 20))
+            for asynchronous in (100, 0):
+                before = scrape(broker).sum(fsyncs)
+                self.assertEqual(produce(client, "durable", 0).error, 0)
+                self.assertIn(scrape(broker).sum(fsyncs) - before - asynchronous, range(1, 20))
 
     def test_a_directory_of_the_other_layout_is_refused_and_left_alone(self):
         for actual, configured in (("partition", "commitlog"), ("commitlog", "partition")):

@@ -47,7 +47,8 @@ Result<void> MeteredFileSystem::measure(const std::function<Result<void>()>& syn
   const auto took = std::chrono::duration_cast<std::chrono::microseconds>(now() - began);
   const std::lock_guard lock(mutex_);
   syncs_us_.count(static_cast<std::uint64_t>(took.count()));
-  if (synced.has_error()) sync_failed_ = true;
+  // A partition that was created on a full disk has no directory yet.
+  if (synced.has_error() && !is_missing(synced.error())) sync_failed_ = true;
   if (synced.has_error() && !is_disk_full(synced)) return synced.error();
   return sync_failed_ ? make_error_code(StorageErrc::failed) : protocol::ok();
 }

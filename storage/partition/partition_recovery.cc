@@ -149,6 +149,7 @@ class DirectoryRecovery {
     TRY(const std::uint64_t bytes, file->size());
     if (bytes == 0) return protocol::ok();
     TRY(const std::string moved, move_aside(files_, path));
+    unsynced_.insert(moved);
     report_.discarded.push_back({path, "the segment does not continue the log, which ends at offset " +
                                            std::to_string(end().value) + " (saved as " + moved + ")"});
     return protocol::ok();

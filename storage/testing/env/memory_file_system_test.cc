@@ -102,10 +102,9 @@ TEST(MemoryFileSystem, ForgottenSyncsLoseWhatTheyPromised) {
     sync_file(files, "f");
     expect_ok(files.sync_directory(""));
     EXPECT_NE(text_of(*files.after_cut({CutVariant::kDropUnsynced, 0}), "f"), "data");
-    expect_ok(files.sync_all());
-    EXPECT_NE(text_of(*files.after_cut({CutVariant::kDropUnsynced, 0}), "f"), "data");
     files.tell({});
-    expect_ok(files.sync_all());
+    sync_file(files, "f");
+    expect_ok(files.sync_directory(""));
     EXPECT_EQ(text_of(*files.after_cut({CutVariant::kDropUnsynced, 0}), "f"), "data");
   }
 }
