@@ -218,5 +218,25 @@ TEST(ServedApis, RefuseTheVersionsBesideThem) {
   }
 }
 
+TEST(ErrorTally, CountsWhatIsInTheAnswersOfEachPartition) {
+  using protocol::ErrorCode;
+  using protocol::ProduceResponse;
+  std::vector<ProduceResponse::PartitionProduceResponse> partitions(4);
+  partitions[1].error_code = partitions[3].error_code = ErrorCode::kMessageTooLarge;
+  const ProduceResponse::TopicProduceResponse topic{.name = "t", .partition_responses = partitions};
+  ProduceResponse response;
+  response.responses = std::span(&topic, 1);
+  ErrorTally tally;
+  tally_errors(response, tally);
+  ASSERT_EQ(tally.kinds().size(), 1U);
+  EXPECT_EQ(tally.kinds()[0].code, ErrorCode::kMessageTooLarge);
+  EXPECT_EQ(tally.kinds()[0].count, 2U);
+
+  protocol::FetchResponse fetch;
+  fetch.error_code = ErrorCode::kFetchSessionIdNotFound;
+  tally_errors(fetch, tally);
+  EXPECT_EQ(tally.kinds().size(), 2U);
+}
+
 }  // namespace
 }  // namespace braid::broker::served_apis_test

@@ -6,8 +6,6 @@
 #include <vector>
 
 #include "broker/net/reply_queue.h"
-#include "protocol/messages/00_produce.h"
-#include "protocol/messages/01_fetch.h"
 #include "protocol/testing/test_allocations.h"
 
 namespace braid::broker::request_counters_test {
@@ -91,25 +89,6 @@ TEST(RequestCounters, AllocateNothingOnceAnApiWasSeen) {
   const protocol::AllocationCount counted;
   for (int i = 0; i < 1000; ++i) counters.done(request(kProduce, kStart), 10, errors, kStart + milliseconds(i));
   EXPECT_EQ(counted.allocations(), 0U);
-}
-
-TEST(ErrorTally, CountsWhatIsInTheAnswersOfEachPartition) {
-  using protocol::ProduceResponse;
-  std::vector<ProduceResponse::PartitionProduceResponse> partitions(4);
-  partitions[1].error_code = partitions[3].error_code = ErrorCode::kMessageTooLarge;
-  const ProduceResponse::TopicProduceResponse topic{.name = "t", .partition_responses = partitions};
-  ProduceResponse response;
-  response.responses = std::span(&topic, 1);
-  ErrorTally tally;
-  tally_errors(response, tally);
-  ASSERT_EQ(tally.kinds().size(), 1U);
-  EXPECT_EQ(tally.kinds()[0].code, ErrorCode::kMessageTooLarge);
-  EXPECT_EQ(tally.kinds()[0].count, 2U);
-
-  protocol::FetchResponse fetch;
-  fetch.error_code = ErrorCode::kFetchSessionIdNotFound;
-  tally_errors(fetch, tally);
-  EXPECT_EQ(tally.kinds().size(), 2U);
 }
 
 TEST(ErrorTally, AddsWhatDoesNotFitToItsLastKind) {

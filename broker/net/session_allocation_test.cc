@@ -9,7 +9,7 @@
 #include <optional>
 #include <thread>
 
-#include "broker/api/data/produce_run.h"
+#include "broker/api/data/produce_frame.h"
 #include "broker/limits.h"
 #include "broker/net/limits.h"
 #include "broker/net/session.h"

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "protocol/base/recycled_memory.h"
+#include "protocol/messages/01_fetch.h"
 
 namespace braid::broker {
 namespace {

@@ -6,7 +6,11 @@
 
 #include "broker/partition/read/fetch_session.h"
 #include "protocol/base/clock.h"
-#include "protocol/messages/01_fetch.h"
+#include "protocol/messages/error_code.h"
+
+namespace braid::protocol {
+struct FetchRequest;
+}  // namespace braid::protocol
 
 namespace braid::broker {
 

@@ -87,8 +87,7 @@ void FetchPass::collect_outcomes() {
     result.batches = std::move(outcome.batches);
     result.has_more = outcome.has_more;
     result.is_stale = outcome.stale;
-    for (const storage::AbortedTransaction& aborted : outcome.aborted)
-      result.aborted_transactions.push_back({protocol::ProducerId{aborted.producer_id}, aborted.first.value});
+    result.aborted_transactions = outcome.aborted;
   }
   memory_.become(reader_.memory_bytes());
 }

@@ -7,9 +7,16 @@
 
 #include "broker/partition/read/fetch_session.h"
 #include "broker/partition/read/fetched_batches.h"
-#include "protocol/messages/01_fetch.h"
+#include "protocol/messages/error_code.h"
+#include "storage/aborted_transaction.h"
 
 namespace braid::broker {
+
+/// The last leader epoch that a client's log has in common with the leader's, and where it ends (KIP-320).
+struct DivergingEpoch {
+  std::int32_t epoch = -1;
+  std::int64_t end_offset = -1;
+};
 
 /// What one pass of a fetch has found for one partition.
 struct FetchResult {
@@ -20,9 +27,9 @@ struct FetchResult {
   std::int64_t high_watermark = -1;
   std::int64_t last_stable_offset = -1;
   std::int64_t log_start_offset = -1;
-  protocol::FetchResponseEpochEndOffset diverging_epoch = {};
+  DivergingEpoch diverging_epoch = {};
   std::int32_t preferred_read_replica = -1;
-  std::vector<protocol::FetchResponseAbortedTransaction> aborted_transactions = {};
+  std::vector<storage::AbortedTransaction> aborted_transactions = {};
   FetchedBatches batches = {};
 
   // These describe the read.

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/api/data/pending_produce.h"
+#include "broker/api/data/produce_frame.h"
 #include "broker/api/data/produce_transaction.h"
 #include "broker/api/data/produce_validator.h"
 #include "broker/api/data/routing.h"
@@ -25,11 +26,6 @@ using protocol::ProduceRequest;
 constexpr std::int16_t kAcksNone = 0;
 constexpr std::int16_t kAcksLeader = 1;
 constexpr std::int16_t kAcksAll = -1;
-
-struct ProduceFrameMemory {
-  ByteShare share;  // declared first, so that it is returned after the memory
-  protocol::RecycledBytes bytes;
-};
 
 /// The bytes of `target` that are at the same place as `part` is in `source`.
 MutableBytes same_range(protocol::ByteView source, protocol::ByteView part, MutableBytes target) {
@@ -69,24 +65,6 @@ bool reports_log_start(const ProduceBatch& batch) {
 }
 
 }  // namespace
-
-ProduceFrame take_produce_frame(const RequestContext& context, std::size_t extra_bytes) {
-  ProduceFrame frame;
-  auto memory = std::allocate_shared<ProduceFrameMemory>(protocol::RecyclingAllocator<ProduceFrameMemory>());
-  if (context.frame_memory != nullptr) {
-    memory->bytes.swap(*context.frame_memory);
-    frame.body = context.body;
-  } else {
-    memory->bytes.resize(context.body.size());
-    std::ranges::copy(context.body, memory->bytes.data());
-    frame.body = memory->bytes;
-  }
-  memory->share = ByteShare(context.request_bytes, 0);
-  memory->share.become(memory->bytes.size() + extra_bytes);
-  frame.loan.owner = std::move(memory);
-  if (!context.node.lane.here()) frame.loan.copies = context.tools.copies;
-  return frame;
-}
 
 bool ProduceRun::fits_in_memory(const ProduceRequest& request) {
   std::size_t partition_count = 0;

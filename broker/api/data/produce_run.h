@@ -23,16 +23,6 @@
 
 namespace braid::broker {
 
-/// The body of a Produce request that outlives its handler.
-struct ProduceFrame {
-  protocol::MutableBytes body;
-  storage::BatchLoan loan;  // owns the bytes; it has no copy queue if the request came on the lane's loop
-};
-
-/// Takes over the buffer that the request was received into, or copies a request that is in the loop's shared buffer.
-/// The frame and `extra_bytes` count against queued.max.request.bytes until the last holder of the loan lets go.
-ProduceFrame take_produce_frame(const RequestContext& context, std::size_t extra_bytes);
-
 /// A Produce request from its decoding until its batches are appended. The steps are validate(), for a request with a
 /// transactional id verify_transaction(), and append(), which passes the response on to a PendingProduce.
 ///
