@@ -47,6 +47,7 @@
 #include "broker/api/data/fetch_context.h"
 #include "broker/api/data/fetch_params.h"
 #include "broker/api/data/fetch_run.h"
+#include "broker/api/data/open_fetch_context.h"
 #include "broker/api/node.h"
 #include "broker/runtime/client_scheduler.h"
 #include "broker/security/quota/quota_set.h"

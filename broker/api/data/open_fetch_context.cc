@@ -1,9 +1,8 @@
-#include "broker/api/data/fetch_context.h"
+#include "broker/api/data/open_fetch_context.h"
 
 #include <utility>
 
 #include "protocol/base/recycled_memory.h"
-#include "protocol/messages/01_fetch.h"
 
 namespace braid::broker {
 namespace {
