@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/peer/limits.h"
+#include "broker/peer/peer_greeting.h"
 #include "broker/peer/peer_login.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
@@ -114,16 +115,14 @@ bool PeerConnector::has_moved(const std::string& host, const PeerLink& link) {
 // From version 5 on, ApiVersions names the intended cluster and node, and any other one refuses it. It needs no login.
 asio::awaitable<Result<void>> PeerConnector::check_identity(Stream& stream, std::int32_t broker, Instant deadline) {
   constexpr std::int16_t kKey = protocol::ApiVersionsRequest::kApiKey;
-  constexpr std::int16_t kVersion = 5;
-  protocol::ApiVersionsRequest request;
-  request.client_software_name = "braid";
-  request.client_software_version = "1";
+  protocol::ApiVersionsRequest request = peer_greeting();
   request.cluster_id = cluster_id_;
   request.node_id = broker;
-  const Bytes sent = frame_request(kKey, kVersion, protocol::encode_to_bytes(request, kVersion));
+  const Bytes sent =
+      frame_request(kKey, kPeerGreetingVersion, protocol::encode_to_bytes(request, kPeerGreetingVersion));
   const Result<Bytes> frame = co_await round_trip(stream, sent, deadline);
   if (frame.has_error()) co_return frame.error();
-  const Result<ByteView> response = unframe_response(kKey, kVersion, *frame);
+  const Result<ByteView> response = unframe_response(kKey, kPeerGreetingVersion, *frame);
   if (response.has_error()) co_return response.error();
   protocol::Reader in(*response);
   const auto error = static_cast<protocol::ErrorCode>(in.i16());

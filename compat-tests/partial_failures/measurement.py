@@ -61,6 +61,8 @@ def measure(cluster: NetworkedCluster, failure: Failure, seconds_max: float) -> 
     result.logs += "".join(f"\n--- {client}\n{traffic.log_path(client).read_text()[-CLIENT_LOG_CHARACTERS:]}" for client in CLIENTS)
     if isinstance(cluster, NetworkedBraid):
         result.problems += missed_goals(failure, result.gaps)
+        if any("operation=WriteTxnMarkers" in broker.log() for broker in cluster.brokers.values()):
+            result.problems.append("requests between brokers are in the audit log")
         try:
             if failure.check:
                 failure.check(cluster, victim)

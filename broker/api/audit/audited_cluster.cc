@@ -12,6 +12,7 @@
 #include "broker/cluster/model/partition_state.h"
 #include "broker/metadata/features.h"
 #include "broker/mirror/status/mirror_report.h"
+#include "broker/peer/peer_greeting.h"
 #include "broker/peer/peers.h"
 #include "protocol/messages/27_write_txn_markers.h"
 #include "protocol/messages/34_alter_replica_log_dirs.h"
@@ -51,9 +52,10 @@ void record_election(AuditedExchange& exchange, std::string_view topic, std::int
 
 bool is_from_client(RequestContext& context) {
   // Brokers may share a listener and a principal with administrators, and `braid` commands have their client id. Unlike
-  // every client, they never send ApiVersions.
+  // every client, they send no ApiVersions, or one with their own software name.
   const ClientFacts& client = context.client;
-  return client.has_sent_api_versions || context.client_id != "braid" || !context.node.metadata.clustered() ||
+  const bool has_greeted_as_client = client.has_sent_api_versions && client.software_name != kPeerSoftwareName;
+  return has_greeted_as_client || context.client_id != "braid" || !context.node.metadata.clustered() ||
          client.listener != context.node.peers.listener_name() ||
          !client.permissions.allows(AclOperation::kClusterAction, kClusterResource);
 }

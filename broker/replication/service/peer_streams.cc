@@ -8,6 +8,7 @@
 #include "broker/config/endpoint.h"
 #include "broker/config/excerpt.h"
 #include "broker/logging/log.h"
+#include "broker/peer/peer_greeting.h"
 #include "broker/replication/protocol/stream_codec.h"
 #include "broker/replication/service/limits.h"
 #include "broker/runtime/backoff.h"
@@ -16,6 +17,7 @@
 #include "protocol/base/bytes.h"
 #include "protocol/base/errc.h"
 #include "protocol/messages/api_key.h"
+#include "protocol/messages/encoded.h"
 
 namespace braid::broker {
 namespace {
@@ -134,10 +136,11 @@ asio::awaitable<void> PeerStreams::keep_probing(BrokerId peer) {
   bool failed_before = false;
   while (link.stream != nullptr) {
     co_await delay(kPeerProbeInterval);
-    if (link.stream == nullptr || !live_.contains(peer)) continue;
+    if (link.stream == nullptr || !live_.contains(peer) || !options_.may_probe()) continue;
     const HostPort address = live_.at(peer).address;
-    auto probing =
-        peers_.exchange(address, protocol::ApiKey::kApiVersions, 0, {}, kPeerProbeTimeout, PeerRole::kBroker);
+    auto probing = peers_.exchange(address, protocol::ApiKey::kApiVersions, kPeerGreetingVersion,
+                                   protocol::encode_to_bytes(peer_greeting(), kPeerGreetingVersion), kPeerProbeTimeout,
+                                   PeerRole::kBroker);
     const Result<protocol::Bytes> response = co_await std::move(probing);
     replicator_.probed(peer, response.has_value());
     if (response.has_error() && failed_before && replicator_.contacts().cannot_call(peer))

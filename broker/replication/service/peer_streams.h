@@ -33,6 +33,8 @@ class PeerStreams {
     std::function<void()> on_events;
     /// The stream to this process broke, and its port now refuses connections.
     std::function<void(BrokerId, BrokerEpoch)> on_peer_down;
+    /// False while a broker of an earlier release may run. It would audit all later requests on a probed connection.
+    std::function<bool()> may_probe;
   };
   struct LiveBroker {
     BrokerEpoch epoch = 0;

@@ -127,7 +127,8 @@ void ReplicationService::start(BrokerEpoch epoch, std::function<asio::io_context
                                         .write_timeout = settings.stream_timeout,
                                         .next_loop = std::move(next_loop),
                                         .on_events = [this] { flush_soon(); },
-                                        .on_peer_down = std::move(on_peer_down)});
+                                        .on_peer_down = std::move(on_peer_down),
+                                        .may_probe = [this] { return has_feature(FeatureLevel::kPartialFailures); }});
   for (HostedStore* const store : registry_.stores().all()) progressed(*store);
   // The earlier listeners have closed the store's replicas. Catch-up for the others must not wait for its writes.
   registry_.stores().on_failure([this](const HostedStore& store) {
