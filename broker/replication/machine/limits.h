@@ -33,8 +33,10 @@ inline constexpr std::chrono::milliseconds kHeartbeatIntervalMax{500};
 
 /// A silent broker counts as lost this much later. It covers the expiry of a lease, and a commit to etcd.
 inline constexpr std::chrono::milliseconds kSilenceGraceMax{2'000};
-/// A broker that nobody hears is presumed dead for this long. If it has not been fenced by then, it holds a lease or
-/// etcd is down, and clients may as well try it.
+/// A broker is overdue, long before it counts as silent, when this many of its heartbeats are missing.
+inline constexpr int kOverdueHeartbeats = 2;
+/// A broker that is overdue everywhere is presumed dead until it has been silent for this long. If it has not been
+/// fenced by then, it holds a lease or etcd is down, and clients may as well try it.
 inline constexpr std::chrono::seconds kPresumedDeadTimeMax{10};
 /// A leader that resigned in `majority` delays its vote for this long.
 inline constexpr std::chrono::milliseconds kAbstentionTime{5'000};

@@ -71,10 +71,16 @@ BrokerIds PeerContacts::silent() const {
   return ids;
 }
 
-BrokerIds PeerContacts::recently_silent(std::chrono::milliseconds silence_max) const {
-  BrokerIds ids = silent();
-  std::erase_if(ids, [&](BrokerId id) { return contacts_.at(id).silence > silence_max + kPresumedDeadTimeMax; });
+BrokerIds PeerContacts::overdue(std::chrono::milliseconds silence_max) const {
+  const auto heartbeat_interval = std::min(silence_max / kHeartbeatsPerStreamTimeout, kHeartbeatIntervalMax);
+  BrokerIds ids;
+  for (const auto& [id, contact] : contacts_)
+    if (contact.silence >= kOverdueHeartbeats * heartbeat_interval) ids.push_back(id);
   return ids;
+}
+
+bool PeerContacts::is_long_silent(BrokerId peer, std::chrono::milliseconds silence_max) const {
+  return contacts_.contains(peer) && contacts_.at(peer).silence > silence_max + kPresumedDeadTimeMax;
 }
 
 BrokerIds PeerContacts::unreachable() const {

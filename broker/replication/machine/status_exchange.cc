@@ -17,9 +17,10 @@ void StatusExchange::send_heartbeat(BrokerId peer) const {
   // A busy stream gets it too. The stream's timeout bounds how many of them can queue.
   const auto leads = [&](BrokerId id) { return context_.host.leads_partitions(id); };
   const auto unreachable = static_cast<std::int32_t>(std::ranges::count_if(context_.contacts.unreachable(), leads));
-  context_.host.send(peer, StreamStatus{context_.freshness.version(), !context_.brokers.status(peer).alive,
-                                        context_.table.latencies(), unreachable, context_.contacts.cannot_call(peer),
-                                        context_.contacts.reaches_no_broker(), context_.contacts.silent()});
+  context_.host.send(
+      peer, StreamStatus{context_.freshness.version(), !context_.brokers.status(peer).alive, context_.table.latencies(),
+                         unreachable, context_.contacts.cannot_call(peer), context_.contacts.reaches_no_broker(),
+                         context_.contacts.overdue(context_.settings.silence_max)});
 }
 
 void StatusExchange::receive(BrokerId peer, const StreamStatus& status) {
@@ -60,15 +61,18 @@ bool StatusExchange::is_impaired() const {
 
 // It takes a second witness to tell a dead broker from a broken link. One that has registered as isolated is alive.
 BrokerIds StatusExchange::presumed_dead() const {
-  BrokerIds ids = context_.contacts.recently_silent(context_.settings.silence_max);
-  if (ids.empty()) return ids;
-  std::erase_if(ids, [&](BrokerId id) { return context_.brokers.status(id).isolated; });
+  const BrokerIds overdue = context_.contacts.overdue(context_.settings.silence_max);
+  if (overdue.empty()) return {};
+  BrokerIds ids = overdue;
+  std::erase_if(ids, [&](BrokerId id) {
+    return context_.brokers.status(id).isolated || context_.contacts.is_long_silent(id, context_.settings.silence_max);
+  });
   bool has_witness = false;
   for (const auto& [witness, peer] : context_.peers) {
-    if (!peer.status || context_.contacts.is_silent(witness) || !context_.brokers.status(witness).alive) continue;
+    if (!peer.status || has_broker(overdue, witness) || !context_.brokers.status(witness).alive) continue;
     has_witness = true;
-    const BrokerIds& silent = peer.status->silent;
-    std::erase_if(ids, [&](BrokerId id) { return !has_broker(silent, id); });
+    const BrokerIds& overdue_there = peer.status->overdue;
+    std::erase_if(ids, [&](BrokerId id) { return !has_broker(overdue_there, id); });
   }
   return has_witness ? ids : BrokerIds{};
 }

@@ -23,7 +23,7 @@ class StatusExchange {
   bool is_slow() const { return slow_since_.has_value(); }
   /// See BrokerStatus::impaired.
   bool is_impaired() const;
-  /// The brokers that have recently become silent to this one, and to all others that it hears.
+  /// The brokers that have recently become overdue at this one, and at all others that it hears.
   BrokerIds presumed_dead() const;
 
  private:

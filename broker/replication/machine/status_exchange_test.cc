@@ -16,7 +16,7 @@ using Fixture = ReplicatorFixture;
 
 constexpr BrokerId kWitness = 3;
 
-TEST(StatusExchange, ASilentBrokerIsPresumedDeadOnlyIfAWitnessAgreesAndItIsNotKnownToRun) {
+TEST(StatusExchange, AnOverdueBrokerIsPresumedDeadOnlyIfAWitnessAgreesAndItIsNotKnownToRun) {
   struct Case {
     const char* name;
     std::optional<StreamStatus> of_witness;
@@ -24,20 +24,22 @@ TEST(StatusExchange, ASilentBrokerIsPresumedDeadOnlyIfAWitnessAgreesAndItIsNotKn
     BrokerIds expected;
   };
   const std::vector<Case> cases{
-      {"the witness agrees", StreamStatus{.silent = {Fixture::kPeer}}, kNoBroker, {Fixture::kPeer}},
-      {"the witness misses another broker", StreamStatus{.silent = {4}}, kNoBroker, {}},
+      {"the witness agrees", StreamStatus{.overdue = {Fixture::kPeer}}, kNoBroker, {Fixture::kPeer}},
+      {"the witness misses another broker", StreamStatus{.overdue = {4}}, kNoBroker, {}},
       {"no witness", std::nullopt, kNoBroker, {}},
-      {"it has registered as isolated", StreamStatus{.silent = {Fixture::kPeer}}, Fixture::kPeer, {}}};
+      {"it has registered as isolated", StreamStatus{.overdue = {Fixture::kPeer}}, Fixture::kPeer, {}}};
   for (const Case& each : cases) {
     Fixture broker;
     broker.isolated = each.isolated;
     broker.start(Fixture::kPeer);
     broker.replicator.connected(kWitness, 1);
-    for (auto time = 0ms; time < 4s; time += 500ms) {
+    for (auto time = 500ms; time <= 4s; time += 500ms) {
       EXPECT_TRUE(!each.of_witness || broker.replicator.receive(kWitness, *each.of_witness));
       broker.wait(500ms);
+      if (time == 1s) continue;  // either answer is right
+      EXPECT_EQ(broker.replicator.health().presumed_dead, time < 1s ? BrokerIds{} : each.expected)
+          << each.name << " after " << time.count() << " ms";
     }
-    EXPECT_EQ(broker.replicator.health().presumed_dead, each.expected) << each.name;
   }
 }
 

@@ -141,7 +141,7 @@ struct StreamStatus {
   std::int32_t unreachable_leaders = 0;  // how many of PeerContacts::unreachable() lead partitions
   bool cannot_call_receiver = false;     // the sender's requests to the receiver fail, although this stream works
   bool reaches_no_broker = false;        // see PeerContacts::reaches_no_broker()
-  BrokerIds silent = {};                 // see PeerContacts::silent()
+  BrokerIds overdue = {};                // see PeerContacts::overdue()
 };
 
 /// To a former leader: the partition has reached `session.leader_epoch`, in which the receiver does not lead.
