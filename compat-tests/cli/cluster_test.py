@@ -197,6 +197,18 @@ class OneBroker(ClusterCase):
         self.configure(1, {})
         self.start_brokers(1)
 
+    @unittest.skipIf(ON_KAFKA, "it restarts the broker without one of its directories")
+    def test_a_removed_directory_is_uncordoned(self):
+        broker, directory = self.brokers[1], f"{self.folder}/node-1/b"
+        self.braid(f"cluster drain 1 --directory {directory} --execute")
+        broker.stop()
+        broker.node.config.write_text(broker.node.config.read_text().replace(f",{directory}", ""))
+        self.start_brokers(1)
+        self.assert_fails("cluster uncordon 1 --directory /nowhere", "no directory /nowhere")
+        self.assertIn("cordoned.log.dirs", self.braid("config list"))
+        self.braid(f"cluster uncordon 1 --directory {directory}")
+        self.assertNotIn("cordoned.log.dirs", self.braid("config list"))
+
     def test_directories_are_drained_and_balanced_and_features_change(self):
         self.braid("topic create orders --partitions 6")
         self.braid("topic produce orders", stdin=b"book\n")

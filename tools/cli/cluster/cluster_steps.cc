@@ -30,6 +30,15 @@ std::optional<std::string> cordon_value(const BrokerState& seen, const Directory
   return broker::join_list(paths);
 }
 
+/// The broker as if it had the directories of its cordoned.log.dirs, which may have been removed from log.dirs.
+BrokerState listed_cordons(const BrokerState& seen) {
+  const std::string value = seen.configs.in_force(kCordonKey);
+  BrokerState listed;
+  for (const std::string_view path : broker::split_list(value))
+    listed.directories.push_back({.path = std::string(path)});
+  return listed;
+}
+
 void stop_on_interrupt(ClientSession& session, Execution& execution, bool& interrupted) {
   if (interrupted || client::interrupt_signal() == 0) return;
   interrupted = true;
@@ -67,7 +76,9 @@ Outcome<> set_cordon(ClientSession& session, const ClusterState& state, BrokerId
   if (!seen.alive) return Failure{fmt::format("broker {} is down, and only it can change its directories", id)};
   if (!seen.configs.values.contains(kCordonKey))
     return Failure{fmt::format("broker {} does not support {}", id, kCordonKey)};
-  const DirectoryState* const directory = path.empty() ? nullptr : seen.find_directory(path);
+  const DirectoryState* directory = path.empty() ? nullptr : seen.find_directory(path);
+  const BrokerState listed = listed_cordons(seen);
+  if (!path.empty() && directory == nullptr && !cordoned) directory = listed.find_directory(path);
   if (!path.empty() && directory == nullptr) return Failure{fmt::format("broker {} has no directory {}", id, path)};
   const ConfigChange change{{id, "", kCordonKey}, cordon_value(seen, directory, cordoned)};
   const client::Deadline deadline = session.deadline();
