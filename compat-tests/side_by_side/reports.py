@@ -45,8 +45,9 @@ class Run:
         counts = collections.Counter(each.verdict for each in self.results)
         alike, ran = counts[SAME] + counts[HARMLESS], len(self.results) - counts[NOT_RUN]
         known = ran - alike - sum(each.fails for each in self.results)
+        others = "the others" if known == ran - alike else f"{known} of the other {ran - alike}"
         return (f"{self.target} behaves as Apache Kafka 4.4 in {alike} of the {ran} scenarios that ran."
-                + (f" In {known} of the other {ran - alike}, all differences are listed as known." if known else "")
+                + (f" In {others}, all differences are listed as known." if known else "")
                 + (f" Another {counts[NOT_RUN]} did not run." if counts[NOT_RUN] else ""))
 
 

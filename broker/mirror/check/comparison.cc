@@ -37,7 +37,7 @@ void add_unmatched_patterns(const NameFilter& filter, const std::vector<std::str
 }
 
 void add_stopped_topic(const std::string& name, const MirrorError& error, FindingList& list) {
-  const std::string cause = fmt::format("{}: {}.", error.cause, error.message);
+  const std::string cause = cause_sentence(error.cause, error.message);
   const bool can_start_anew = is_final(error) || error.cause == MirrorCause::kSourceRecreated ||
                               error.cause == MirrorCause::kNameConflict || error.cause == MirrorCause::kRecordsMissing;
   if (error.cause == MirrorCause::kSourceDeleted) {
@@ -60,7 +60,7 @@ bool add_topic_problem(const std::string& name, const MirrorTopicReport& topic, 
     add_stopped_topic(name, topic.error, list);
   } else if (topic.phase == MirrorPhase::kMirroring && !topic.error.empty() && topic.partition_count > 0) {
     // It may pass in a moment, and a promotion waits for that.
-    list.add(Status::kUnknown, name, fmt::format("{}: {}.", topic.error.cause, topic.error.message));
+    list.add(Status::kUnknown, name, cause_sentence(topic.error.cause, topic.error.message));
   } else {
     return false;
   }
@@ -133,7 +133,7 @@ void add_group(const InventoryGroup& group, const MirrorGroupReport* copy, const
   } else if (group.summary.type == "share" && !all_brokers_support(local.image, FeatureLevel::kMigration)) {
     list.add(Status::kNotCopied, id, "Share groups are copied only once all brokers have been upgraded.");
   } else if (copy != nullptr && copy->state() == MirrorGroupState::kFailed) {
-    list.add(Status::kNotCopied, id, fmt::format("{}: {}.", copy->error.cause, copy->error.message));
+    list.add(Status::kNotCopied, id, cause_sentence(copy->error.cause, copy->error.message));
   } else {
     std::vector<std::string_view> left_out;
     bool has_promoted = false;
@@ -185,7 +185,7 @@ void add_transactions(const SourceInventory& source, const LocalInventory& local
     for (const auto& [item, message] : notices.messages) {
       if (item.empty() && (is_hidden || source.transactions.listed.has_error())) continue;  // the inventory says so too
       list.add(is_hidden ? Status::kUnknown : Status::kNotCopied, is_hidden ? "producer id " + item : item,
-               fmt::format("{}: {}.", kind, message));
+               cause_sentence(kind, message));
       if (!is_hidden) noticed.insert(item);
     }
     if (notices.omitted > 0)
@@ -219,6 +219,10 @@ std::optional<std::pair<AclOperation, AclResource>> right_to_see(const Finding& 
 }  // namespace comparison
 }  // namespace
 
+std::string cause_sentence(std::string_view subject, std::string_view cause) {
+  return fmt::format("{}: {}{}", subject, cause, cause.ends_with('.') ? "" : ".");
+}
+
 Finding& FindingList::add(std::string_view status, std::string_view item, std::string_view message, FixCommand fix) {
   constexpr std::size_t kCommandBytesMax = 16 << 10;
   const bool needs_action =
@@ -234,7 +238,7 @@ Finding& FindingList::add_failure(std::string_view item, const Failure& failure,
   if (failure.code == kClusterAuthorizationFailed || failure.code == kTopicAuthorizationFailed ||
       failure.code == kGroupAuthorizationFailed || failure.code == kTransactionalIdAuthorizationFailed)
     return add(FindingStatus::kUnknown, item, fmt::format("On the source, the mirror's user needs {}.", right));
-  return add(FindingStatus::kUnknown, item, fmt::format("It cannot be read from the source: {}.", failure.message));
+  return add(FindingStatus::kUnknown, item, cause_sentence("It cannot be read from the source", failure.message));
 }
 
 std::vector<Finding> compare_clusters(const SourceInventory& source, const LocalInventory& local) {

@@ -27,6 +27,9 @@ class FindingList {
   std::vector<Finding>& all_;
 };
 
+/// `subject: cause` with one full stop, whether or not the cause has its own.
+std::string cause_sentence(std::string_view subject, std::string_view cause);
+
 /// Sorted by kind in the order of FindingKind. Commands that restrict access come before those that grant it.
 std::vector<Finding> compare_clusters(const SourceInventory& source, const LocalInventory& local);
 

@@ -53,6 +53,10 @@ TEST(Comparison, WhatCannotBeReadIsUnknownForEveryKind) {
   for (const std::string_view kind : FindingKind::kAll) EXPECT_EQ(both.found(kind), Texts{"unknown! "}) << kind;
   both.source.quotas = Failure{"denied", false, ErrorCode::kClusterAuthorizationFailed};
   EXPECT_EQ(both.compare("quota")[0].message, "On the source, the mirror's user needs DescribeConfigs on the cluster.");
+  for (const char* const message : {"It is busy", "It is busy."}) {
+    both.source.quotas = Failure{message};
+    EXPECT_EQ(both.compare("quota")[0].message, "It cannot be read from the source: It is busy.");
+  }
   both.source.topics = {std::vector<InventoryTopic>(), "some are hidden"};
   EXPECT_EQ(both.found("topic"), Texts{"unknown! "});
 }

@@ -38,7 +38,7 @@ void add_topic(const InventoryTopic& topic, const TopicImage* ours, const OwnCon
   for (const TopicConfigDifference& each : differences) {
     const ResourceKey* const known = find_resource_key(ConfigResource::kTopic, each.key);
     const bool can_be_set = known != nullptr && known->key.own && !objection(known->key, each.source_value);
-    list.add(Status::kNotCopied, topic.name, fmt::format("{}={}: {}.", each.key, each.source_value, each.reason),
+    list.add(Status::kNotCopied, topic.name, cause_sentence(each.key + "=" + each.source_value, each.reason),
              can_be_set
                  ? fix_command("braid topic alter", {"--config", each.key + "=" + each.source_value, "--", topic.name})
                  : FixCommand());

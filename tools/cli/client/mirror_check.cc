@@ -62,9 +62,10 @@ Outcome<> run_mirror_check(ClientSession& session, const MirrorCheckOptions& opt
   std::string text =
       text_table(counts, {"kind", "copied", "not_copied", "active", "unknown", "excluded", "local"}) + "\n";
   for (const std::string& line : finding_lines(findings, connection, options.all)) text.append(line).append("\n");
-  text += known + unknown == 0 ? "\nNothing needs action.\n"
-                               : fmt::format("\nFindings that need action: {}. Unknown: {}.{}\n", known, unknown,
-                                             options.all ? "" : " With --all, every item is listed.");
+  text += known + unknown == 0
+              ? "\nNothing needs action.\n"
+              : fmt::format("\nFindings that need action: {}. Unknown findings that may need it: {}.{}\n", known,
+                            unknown, options.all ? "" : " With --all, every item is listed.");
   session.exit_code = known > 0 ? kExitUnhealthy : unknown > 0 ? kExitUnknown : kExitOk;
   return session.report(text, json);
 }
