@@ -108,7 +108,7 @@ spec:
             matchLabels: {app.kubernetes.io/name: braid}
       containers:
         - name: braid
-          image: registry.example/braid:0.4.0
+          image: registry.example/braid:0.5.0
           env:
             - name: POD_NAME
               valueFrom:
