@@ -65,10 +65,7 @@ def add_images(folder, memory, package):
 
 def main(arguments):
     package = arguments.pop(0) if arguments and arguments[0].endswith(".deb") else None
-    checks = arguments or CHECKS
-    if not set(checks) <= set(CHECKS):
-        print(f"the checks are: {' '.join(CHECKS)}")
-        return 2
+    checks = docker_guest.select_checks(arguments, CHECKS)
     if not debian_root.can_mount() or not all(map(shutil.which, ("qemu-system-x86_64", "buildah", "debootstrap", "go", "mvn", "javac"))):
         print("this test needs root, qemu-system-x86, buildah, debootstrap, Go, Maven and a JDK")
         return 77

@@ -5,6 +5,8 @@ import pathlib
 import re
 import shutil
 import subprocess
+import sys
+from collections.abc import Sequence
 
 import debian_root
 
@@ -43,6 +45,14 @@ UNIT
 exec /lib/systemd/systemd
 """
 SYSTEMD_OPTIONS = "systemd.wants=guest-test.service systemd.mask=getty.target systemd.hostname=guest systemd.show_status=false"
+
+
+def select_checks(requested: Sequence[str], known: Sequence[str]) -> Sequence[str]:
+    """All of them by default. Exits if one is unknown."""
+    if not set(requested) <= set(known):
+        print(f"the checks are: {' '.join(known)}")
+        sys.exit(2)
+    return requested or known
 
 
 def _make_disk(folder: pathlib.Path, disk: pathlib.Path, size: str) -> None:

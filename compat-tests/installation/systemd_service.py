@@ -60,10 +60,8 @@ def add_manual_commands(folder: pathlib.Path) -> None:
         (folder / script).write_text(block.replace("sudo ", "").replace("build/packages/", ""))
 
 
-def main(checks: list[str]) -> int:
-    if not set(checks) <= set(CHECKS):
-        print(f"the checks are: {' '.join(CHECKS)}")
-        return 2
+def main(arguments: list[str]) -> int:
+    checks = docker_guest.select_checks(arguments, CHECKS)
     if not debian_root.can_mount() or not all(map(shutil.which, ("qemu-system-x86_64", "debootstrap"))):
         print("this test needs root, qemu-system-x86 and debootstrap")
         return 77
@@ -82,4 +80,4 @@ def main(checks: list[str]) -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:] or CHECKS))
+    sys.exit(main(sys.argv[1:]))
