@@ -17,8 +17,9 @@ inline constexpr std::size_t kPeerBatchJobsMax = 256;
 /// A response from another broker. Records do not travel in these.
 inline constexpr std::int32_t kPeerResponseBytesMax = 64 * 1024 * 1024;
 
-/// A pooled connection is replaced after this time, which is below the default connections.max.idle.ms.
-inline constexpr std::chrono::milliseconds kPeerConnectionAgeMax = std::chrono::minutes(5);
+/// A pooled connection is closed after it has been idle for this time, which is below the default
+/// connections.max.idle.ms. One in use is kept, because a broker at its connection limit would not accept another.
+inline constexpr std::chrono::milliseconds kPeerConnectionIdleMax = std::chrono::minutes(5);
 
 /// After a failover, a call to the old leader ends at this age instead of at its timeout. A broker that is reachable
 /// responds sooner, so a planned change of leaders fails no call.

@@ -85,7 +85,7 @@ asio::awaitable<Result<PeerLink>> PeerConnector::connect(HostPort address, Insta
   boost::system::error_code is_reset;
   const asio::ip::address reached = dialed->stream.socket().remote_endpoint(is_reset).address();
   if (is_reset) co_return is_reset;
-  PeerLink link{std::move(dialed->stream), started + kPeerConnectionAgeMax, reached};
+  PeerLink link{std::move(dialed->stream), Instant::max(), reached};
   if (dialed->is_remembered) {
     const Result<void> checked = co_await check_identity(link.stream, expected, deadline);
     if (checked.has_error()) co_return checked.error();
@@ -100,8 +100,7 @@ asio::awaitable<Result<PeerLink>> PeerConnector::connect(HostPort address, Insta
     if (frame.has_error()) co_return frame.error();
     if (const Result<void> step = co_await login.receive(*frame); step.has_error()) co_return step.error();
   }
-  if (client.session_lifetime().count() > 0)
-    link.reusable_until = std::min(link.reusable_until, started + client.session_lifetime() / 2);
+  if (client.session_lifetime().count() > 0) link.reusable_until = started + client.session_lifetime() / 2;
   co_return std::move(link);
 }
 

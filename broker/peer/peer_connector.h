@@ -21,6 +21,7 @@ struct PeerLink {
   Stream stream;
   protocol::Instant reusable_until;  // well before its SASL session expires
   boost::asio::ip::address reached;
+  protocol::Instant idle_since = {};
 };
 
 /// Opens connections to other brokers, secured as the inter-broker listener requires. While DNS fails, it uses a

@@ -116,7 +116,9 @@ Peers::Pool& Peers::pool_of(const HostPort& address) {
 void Peers::take_idle_link(Pool& pool, Call& pending) {
   const Instant now = clock_.now();
   for (const auto& [address, each] : pools_)
-    std::erase_if(each->idle, [now](const PeerLink& link) { return now >= link.reusable_until; });
+    std::erase_if(each->idle, [now](const PeerLink& link) {
+      return now >= link.reusable_until || now - link.idle_since >= kPeerConnectionIdleMax;
+    });
   for (; !pool.idle.empty() && !pending.link; pool.idle.pop_back()) {
     std::array<std::byte, 1> probe{};
     const Result<std::size_t> unexpected = pool.idle.back().stream.try_read(probe);
@@ -167,6 +169,7 @@ asio::awaitable<Result<Bytes>> Peers::exchange(HostPort address, protocol::ApiKe
   const Result<ByteView> response = unframe_response(static_cast<std::int16_t>(key), version, *frame);
   if (response.has_error()) co_return response.error();
   pool.doubted_until = {};
+  (*pending->link)->idle_since = clock_.now();
   pool.idle.push_back(**std::move(pending->link));
   pending->link.reset();
   co_return Bytes(response->begin(), response->end());

@@ -121,6 +121,18 @@ struct PeersTest : testing::Test {
   std::function<void()> during_calls;
 };
 
+TEST_F(PeersTest, AConnectionIsKeptUntilItHasBeenIdleForLong) {
+  serve();
+  for (int round = 0; round < 4; ++round) {
+    clock.skipped += kPeerConnectionIdleMax / 2;
+    EXPECT_FALSE(call(1, 1));
+  }
+  EXPECT_EQ(accepted, 1U);
+  clock.skipped += kPeerConnectionIdleMax;
+  EXPECT_FALSE(call(1, 1));
+  EXPECT_EQ(accepted, 2U);
+}
+
 TEST_F(PeersTest, ConcurrentRequestsShareABoundedPool) {
   serve();
   EXPECT_FALSE(call(3 * kPeerRequestsMax, 10));
