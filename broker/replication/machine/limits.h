@@ -35,7 +35,7 @@ inline constexpr std::chrono::milliseconds kHeartbeatIntervalMax{500};
 inline constexpr std::chrono::milliseconds kSilenceGraceMax{2'000};
 /// A broker is overdue, long before it counts as silent, when this many of its heartbeats are missing.
 inline constexpr int kOverdueHeartbeats = 2;
-/// A broker that is overdue everywhere is presumed dead until it has been silent for this long. If it has not been
+/// A broker that is overdue everywhere is presumed dead until this long after its last message. If it has not been
 /// fenced by then, it holds a lease or etcd is down, and clients may as well try it.
 inline constexpr std::chrono::seconds kPresumedDeadTimeMax{10};
 /// A leader that resigned in `majority` delays its vote for this long.

@@ -79,8 +79,8 @@ BrokerIds PeerContacts::overdue(std::chrono::milliseconds silence_max) const {
   return ids;
 }
 
-bool PeerContacts::is_long_silent(BrokerId peer, std::chrono::milliseconds silence_max) const {
-  return contacts_.contains(peer) && contacts_.at(peer).silence > silence_max + kPresumedDeadTimeMax;
+bool PeerContacts::is_long_overdue(BrokerId peer) const {
+  return contacts_.contains(peer) && contacts_.at(peer).silence > kPresumedDeadTimeMax;
 }
 
 BrokerIds PeerContacts::unreachable() const {

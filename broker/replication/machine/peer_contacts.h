@@ -33,8 +33,8 @@ class PeerContacts {
   /// The brokers that have missed heartbeats, including the silent ones. That is too little evidence for any change to
   /// the metadata.
   BrokerIds overdue(std::chrono::milliseconds silence_max) const;
-  /// Whether the peer has been silent for longer than kPresumedDeadTimeMax.
-  bool is_long_silent(BrokerId peer, std::chrono::milliseconds silence_max) const;
+  /// Whether the peer has sent nothing for longer than kPresumedDeadTimeMax.
+  bool is_long_overdue(BrokerId peer) const;
   bool is_silent(BrokerId peer) const { return contacts_.contains(peer) && contacts_.at(peer).level != Level::kHeard; }
   /// Empty while another broker is silent and not lost yet, so that one network fault leads to one decision.
   const BrokerIds& lost() const { return lost_; }

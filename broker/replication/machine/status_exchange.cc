@@ -64,9 +64,8 @@ BrokerIds StatusExchange::presumed_dead() const {
   const BrokerIds overdue = context_.contacts.overdue(context_.settings.silence_max);
   if (overdue.empty()) return {};
   BrokerIds ids = overdue;
-  std::erase_if(ids, [&](BrokerId id) {
-    return context_.brokers.status(id).isolated || context_.contacts.is_long_silent(id, context_.settings.silence_max);
-  });
+  std::erase_if(
+      ids, [&](BrokerId id) { return context_.brokers.status(id).isolated || context_.contacts.is_long_overdue(id); });
   bool has_witness = false;
   for (const auto& [witness, peer] : context_.peers) {
     if (!peer.status || has_broker(overdue, witness) || !context_.brokers.status(witness).alive) continue;
