@@ -208,6 +208,8 @@ class OneBroker(ClusterCase):
         self.assertIn("cordoned.log.dirs", self.braid("config list"))
         self.braid(f"cluster uncordon 1 --directory {directory}")
         self.assertNotIn("cordoned.log.dirs", self.braid("config list"))
+        self.braid("cluster cordon 1")
+        self.assert_fails("cluster uncordon 1 --directory *", "no directory")
 
     def test_directories_are_drained_and_balanced_and_features_change(self):
         self.braid("topic create orders --partitions 6")

@@ -35,7 +35,7 @@ BrokerState listed_cordons(const BrokerState& seen) {
   const std::string value = seen.configs.in_force(kCordonKey);
   BrokerState listed;
   for (const std::string_view path : broker::split_list(value))
-    listed.directories.push_back({.path = std::string(path)});
+    if (path != "*") listed.directories.push_back({.path = std::string(path)});
   return listed;
 }
 
