@@ -88,6 +88,11 @@ def check_isolation(cluster: NetworkedBraid, victim: int) -> None:
     assert "a leader has been replaced meanwhile" in logs, "the calls to the old leader waited for their timeout"
 
 
+def check_no_recovery_is_logged(cluster: NetworkedBraid, victim: int) -> None:
+    for node_id in others(victim):
+        assert f"reachable again broker={victim}" not in cluster.brokers[node_id].log(), f"broker {node_id} takes a dead broker for recovered"
+
+
 def check_one_way_cut(cluster: NetworkedBraid, victim: int) -> None:
     caller = cluster.brokers[others(victim)[0]]
     assert "the stream works, but requests fail" in caller.log(), f"broker {caller.id} has not logged the cut"
@@ -155,8 +160,8 @@ FAILURES = {
                          check=check_outside_isrs, repair=repair_disk),
     "etcd-full": Failure("etcd raises its NOSPACE alarm", inject_in_braid=lambda cluster, _: cluster.etcd.set_alarm("NOSPACE", True),
                          check=check_alarm_is_reported, repair=free_etcd, goal_seconds=2),
-    "dns-half": Failure("A node dies, and half of the DNS lookups get no response", kill_with_dns(0.5)),
-    "dns-down": Failure("A node dies, and no DNS lookup gets a response", kill_with_dns(1)),
+    "dns-half": Failure("A node dies, and half of the DNS lookups get no response", kill_with_dns(0.5), check=check_no_recovery_is_logged),
+    "dns-down": Failure("A node dies, and no DNS lookup gets a response", kill_with_dns(1), check=check_no_recovery_is_logged),
     "silent": Failure("A node stops responding, to clients too", unplug, goal_seconds=None),
     "silent-tuned": Failure("The same, with the [timeouts below](#client-timeouts)", unplug, goal_seconds=2 * GOAL_SECONDS, tunes_clients=True),
 }

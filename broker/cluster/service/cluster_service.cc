@@ -261,8 +261,15 @@ void ClusterService::report_disk(DiskState disk) {
 void ClusterService::report_peers(BrokerIds silent, bool isolated) {
   if (std::exchange(own_.status.isolated, isolated) != isolated) work_.fire();
   if (silent == silent_peers_) return;
-  silent_peers_ = std::move(silent);
-  if (silent_peers_.empty()) return log(LogLevel::kInfo, "cluster", "all live brokers are reachable again");
+  const BrokerIds before = std::exchange(silent_peers_, std::move(silent));
+  const auto image = metadata_.image();
+  for (const BrokerId id : before) {
+    if (has_broker(silent_peers_, id)) continue;
+    log(LogLevel::kInfo, "cluster",
+        image->cluster->status(id).alive ? "a broker is reachable again" : "an unreachable broker has been fenced",
+        {{"broker", std::to_string(id)}});
+  }
+  if (silent_peers_.empty()) return;
   log(LogLevel::kWarning, "cluster", "brokers hold a lease but are unreachable; check the inter-broker network",
       {{"brokers", fmt::format("{}", fmt::join(silent_peers_, ","))}});
 }
