@@ -232,7 +232,7 @@ ROTATION = {
     "lint of all files": Part(lint_jobs.ALL_ROW, lint_jobs.clang_on_all),
     "container image": alone("the Dockerfiles, built and run with buildah", "installation/container_image_test.py"),
     "docker engine": script("the image, Compose and Testcontainers under Docker, in an emulated guest", "installation/docker_engine.py"),
-    "kubernetes": script("the Helm chart under Kubernetes, in an emulated guest", "installation/kubernetes_guest.py", "cluster"),
+    "kubernetes cluster": script("the Helm chart under Kubernetes, in an emulated guest", "installation/kubernetes_guest.py", "cluster"),
     "kubernetes upgrade": script("Helm adopts an installation of 0.4.0, under Kubernetes", "installation/kubernetes_guest.py", "upgrade"),
     "kubernetes single broker": script("a single broker joins a cluster, under Kubernetes", "installation/kubernetes_guest.py", "single"),
     "systemd": script("the service and its upgrade from 0.4.0 under systemd, in an emulated guest", "installation/systemd_service.py"),
