@@ -163,5 +163,5 @@ FAILURES = {
     "dns-half": Failure("A node dies, and half of the DNS lookups get no response", kill_with_dns(0.5), check=check_no_recovery_is_logged),
     "dns-down": Failure("A node dies, and no DNS lookup gets a response", kill_with_dns(1), check=check_no_recovery_is_logged),
     "silent": Failure("A node stops responding, to clients too", unplug, goal_seconds=None),
-    "silent-tuned": Failure("The same, with the [timeouts below](#client-timeouts)", unplug, goal_seconds=2 * GOAL_SECONDS, tunes_clients=True),
+    "silent-tuned": Failure("The same, with [shorter timeouts](#client-timeouts)", unplug, goal_seconds=2 * GOAL_SECONDS, tunes_clients=True),
 }
