@@ -30,6 +30,12 @@ def await_version(etcd, minor):
     wait_until(lambda: all(versions(member) == (minor, minor) for member in etcd.members), f"etcd {minor}", poll_seconds=0.3)
 
 
+def probe(etcd):
+    """As Kubernetes does. etcd 3.4 then writes a request of its API v2 to the WAL of every member."""
+    for member in etcd.members:
+        subprocess.run(["curl", "--silent", f"{member.url}/health"], stdout=subprocess.DEVNULL, timeout=TIMEOUT_SECONDS, check=True)
+
+
 def contents(member, revision=0):
     """Every key with its value, revisions and lease."""
     response = member.call("kv/range", {"key": "AA==", "range_end": "AA==", "revision": revision})
@@ -65,6 +71,7 @@ class EtcdUpgrade(unittest.TestCase):
         await_version(etcd, "3.4")
         member, = etcd.members
         member.call("kv/put", {"key": "a2V5", "value": "dmFsdWU="})
+        probe(etcd)
         stored = contents(member)
         etcd.back_up(self.folder / "etcd.db")
         member.stop()
@@ -81,6 +88,7 @@ class EtcdUpgrade(unittest.TestCase):
     def restart_members(self, cluster, minor):
         stored = contents(cluster.etcd.leader())
         for member in reversed(cluster.etcd.members):
+            probe(cluster.etcd)
             member.stop()
             member.environment = self.image
             member.start()
@@ -188,6 +196,27 @@ class EtcdUpgrade(unittest.TestCase):
             minor = versions(member)[0]
             member.stop()
         self.assertEqual(minor, "3.6")
+
+    def expect_versions(self, member, stored, *minors):
+        for minor in minors:
+            member.start()
+            await_version(member.cluster, minor)
+            self.assertEqual(contents(member), stored)
+            member.stop()
+
+    def test_a_volume_that_plain_3_5_has_upgraded_takes_a_further_start(self):
+        member, stored = self.old_member()
+        member.environment = {"PATH": str(etcd_releases.programs("3.5"))}
+        self.expect_versions(member, stored, "3.5")
+        member.environment = self.image | {"ETCD_SNAPSHOT_COUNT": "100000"}
+        self.expect_versions(member, stored, "3.5", "3.6")
+
+    def test_a_member_with_a_configuration_file_reaches_3_6(self):
+        member, stored = self.old_member()
+        options = dict(option.removeprefix("--").split("=", 1) for option in member.command()[1:])
+        (self.folder / "etcd.yaml").write_text("\n".join(f"{key}: {value}" for key, value in (options | {"snapshot-count": 100000}).items()))
+        member.environment = self.image | {"ETCD_CONFIG_FILE": str(self.folder / "etcd.yaml")}
+        self.expect_versions(member, stored, "3.5", "3.6")
 
     def test_the_data_directory_is_found_however_it_is_named(self):
         member, _ = self.old_member()
