@@ -88,6 +88,14 @@ class Simulation {
     return {};
   }
 
+  /// Work resumes when the other end notices it.
+  bool has_half_closed_stream() {
+    for (BrokerId first = 0; first < world_.broker_count; ++first)
+      for (BrokerId second = 0; second < first; ++second)
+        if (world_.links[first][second].open != world_.links[second][first].open) return true;
+    return false;
+  }
+
   int count_damaged_replicas() {
     int count = 0;
     for (std::size_t partition = 0; partition < kSimulatedPartitions; ++partition)
@@ -107,7 +115,7 @@ class Simulation {
         fewest_damaged = count_damaged_replicas();
         i = 0;
       }
-      idle_steps_ = world_.work_count == work_count ? idle_steps_ + 1 : 0;
+      idle_steps_ = world_.work_count == work_count && !has_half_closed_stream() ? idle_steps_ + 1 : 0;
       bool holds = true;
       for (std::size_t partition = 0; partition < kSimulatedPartitions; ++partition) {
         replace_lost_async_leader(partition);
