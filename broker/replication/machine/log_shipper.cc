@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/replication/machine/limits.h"
+#include "broker/replication/protocol/safety_rules.h"
 #include "protocol/base/check.h"
 
 namespace braid::broker {
@@ -25,8 +26,10 @@ void LogShipper::start(TrackedReplica& replica, FollowerProgress& follower, stor
   follower.sent_epoch = log.epoch_at(from);
   // A reset may discard the only intact copy of a batch that is corrupt here.
   if (from == kNoReplicaOffset && log.is_compacted) follower.checked_end = log.start;
-  // A snapshot of an ISR member's disk may have been taken while it was catching up.
-  if (!has_broker(replica.state.isr, follower.broker) || has_broker(replica.state.unverified, follower.broker))
+  // A snapshot of an ISR member's disk may have been taken while it was catching up. This broker's metadata may not
+  // show its restart yet.
+  if (!has_broker(replica.state.isr, follower.broker) || has_broker(replica.state.unverified, follower.broker) ||
+      !accounts_for(replica.state, context_.peers.at(follower.broker).epoch))
     follower.needs_producers = true;
   proceed(replica, follower);
 }

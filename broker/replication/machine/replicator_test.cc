@@ -91,6 +91,19 @@ TEST(Replicator, AProducerSnapshotIsSentAgainUnlessItWasAcknowledged) {
   }
 }
 
+TEST(Replicator, AnIsrMemberGetsAProducerSnapshotIfTheLeadersMetadataPredatesItsRestart) {
+  for (const BrokerEpoch epoch : {1, 2}) {
+    Fixture broker;
+    broker.start(kSelf);
+    broker.replicator.disconnected(kPeer);
+    broker.replicator.connected(kPeer, epoch);
+    broker.wait({});
+    broker.deliver(StreamOpened{{{}, kEpoch.value, 2}, broker.end});
+    EXPECT_EQ(broker.count_sent(StreamCommit{}), 1);
+    EXPECT_EQ(broker.count_sent(StreamProducers{}), epoch - 1);
+  }
+}
+
 TEST(Replicator, AFollowerKeepsItsCompactedLogUntilTheLeaderHasReadAllOfItsOwn) {
   Fixture broker;
   broker.is_compacted = true;
