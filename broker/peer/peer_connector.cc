@@ -4,8 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include "broker/peer/api_versions_request.h"
 #include "broker/peer/limits.h"
-#include "broker/peer/peer_greeting.h"
 #include "broker/peer/peer_login.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
@@ -114,14 +114,14 @@ bool PeerConnector::has_moved(const std::string& host, const PeerLink& link) {
 // From version 5 on, ApiVersions names the intended cluster and node, and any other one refuses it. It needs no login.
 asio::awaitable<Result<void>> PeerConnector::check_identity(Stream& stream, std::int32_t broker, Instant deadline) {
   constexpr std::int16_t kKey = protocol::ApiVersionsRequest::kApiKey;
-  protocol::ApiVersionsRequest request = peer_greeting();
+  protocol::ApiVersionsRequest request = peer_api_versions_request();
   request.cluster_id = cluster_id_;
   request.node_id = broker;
   const Bytes sent =
-      frame_request(kKey, kPeerGreetingVersion, protocol::encode_to_bytes(request, kPeerGreetingVersion));
+      frame_request(kKey, kPeerApiVersionsVersion, protocol::encode_to_bytes(request, kPeerApiVersionsVersion));
   const Result<Bytes> frame = co_await round_trip(stream, sent, deadline);
   if (frame.has_error()) co_return frame.error();
-  const Result<ByteView> response = unframe_response(kKey, kPeerGreetingVersion, *frame);
+  const Result<ByteView> response = unframe_response(kKey, kPeerApiVersionsVersion, *frame);
   if (response.has_error()) co_return response.error();
   protocol::Reader in(*response);
   const auto error = static_cast<protocol::ErrorCode>(in.i16());

@@ -371,11 +371,11 @@ class InCluster(AuditCase):
         assignments = [{"partition_index": index, "broker_ids": [index + 1]} for index in range(2)]
         session.call(None, "create_topics", 7, topics=[{"name": "t", "num_partitions": -1, "replication_factor": -1, "assignments": assignments}])
 
-        def greetings(broker):
+        def api_versions_count(broker):
             return scrape(broker).sum("kafka_network_requestmetrics_requests_total", request="ApiVersions")
 
-        for broker, before in {broker: greetings(broker) for broker in (first, second)}.items():
-            eventually(lambda broker=broker, before=before: greetings(broker) > before + 1, "probes on the connection that markers use")
+        for broker, before in {broker: api_versions_count(broker) for broker in (first, second)}.items():
+            eventually(lambda broker=broker, before=before: api_versions_count(broker) > before + 1, "probes on the connection that markers use")
         for commits in (True, False):  # the coordinator sends a marker to the other broker
             producer = Producer(session, "payments")
             for partition in range(2):

@@ -12,7 +12,7 @@
 #include "broker/cluster/model/partition_state.h"
 #include "broker/metadata/features.h"
 #include "broker/mirror/status/mirror_report.h"
-#include "broker/peer/peer_greeting.h"
+#include "broker/peer/api_versions_request.h"
 #include "broker/peer/peers.h"
 #include "protocol/messages/27_write_txn_markers.h"
 #include "protocol/messages/34_alter_replica_log_dirs.h"
@@ -54,8 +54,8 @@ bool is_from_client(RequestContext& context) {
   // Brokers may share a listener and a principal with administrators, and `braid` commands have their client id. Unlike
   // every client, they send no ApiVersions, or one with their own software name.
   const ClientFacts& client = context.client;
-  const bool has_greeted_as_client = client.has_sent_api_versions && client.software_name != kPeerSoftwareName;
-  return has_greeted_as_client || context.client_id != "braid" || !context.node.metadata.clustered() ||
+  const bool has_identified_as_client = client.has_sent_api_versions && client.software_name != kPeerSoftwareName;
+  return has_identified_as_client || context.client_id != "braid" || !context.node.metadata.clustered() ||
          client.listener != context.node.peers.listener_name() ||
          !client.permissions.allows(AclOperation::kClusterAction, kClusterResource);
 }

@@ -8,7 +8,7 @@
 #include "broker/config/endpoint.h"
 #include "broker/config/excerpt.h"
 #include "broker/logging/log.h"
-#include "broker/peer/peer_greeting.h"
+#include "broker/peer/api_versions_request.h"
 #include "broker/replication/protocol/stream_codec.h"
 #include "broker/replication/service/limits.h"
 #include "broker/runtime/backoff.h"
@@ -138,9 +138,9 @@ asio::awaitable<void> PeerStreams::keep_probing(BrokerId peer) {
     co_await delay(kPeerProbeInterval);
     if (link.stream == nullptr || !live_.contains(peer) || !options_.may_probe()) continue;
     const HostPort address = live_.at(peer).address;
-    auto probing = peers_.exchange(address, protocol::ApiKey::kApiVersions, kPeerGreetingVersion,
-                                   protocol::encode_to_bytes(peer_greeting(), kPeerGreetingVersion), kPeerProbeTimeout,
-                                   PeerRole::kBroker);
+    auto probing = peers_.exchange(address, protocol::ApiKey::kApiVersions, kPeerApiVersionsVersion,
+                                   protocol::encode_to_bytes(peer_api_versions_request(), kPeerApiVersionsVersion),
+                                   kPeerProbeTimeout, PeerRole::kBroker);
     const Result<protocol::Bytes> response = co_await std::move(probing);
     replicator_.probed(peer, response.has_value());
     if (response.has_error() && failed_before && replicator_.contacts().cannot_call(peer))

@@ -11,10 +11,10 @@ namespace braid::broker {
 inline constexpr std::string_view kPeerSoftwareName = "braid-broker";
 
 /// The first version that can name the intended cluster and node.
-inline constexpr std::int16_t kPeerGreetingVersion = 5;
+inline constexpr std::int16_t kPeerApiVersionsVersion = 5;
 
 /// The only ApiVersions request that a broker may send to another one.
-inline protocol::ApiVersionsRequest peer_greeting() {
+inline protocol::ApiVersionsRequest peer_api_versions_request() {
   protocol::ApiVersionsRequest request;
   request.client_software_name = kPeerSoftwareName;
   request.client_software_version = "1";
