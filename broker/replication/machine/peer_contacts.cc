@@ -71,8 +71,7 @@ BrokerIds PeerContacts::silent() const {
   return ids;
 }
 
-BrokerIds PeerContacts::overdue(std::chrono::milliseconds silence_max) const {
-  const auto heartbeat_interval = std::min(silence_max / kHeartbeatsPerStreamTimeout, kHeartbeatIntervalMax);
+BrokerIds PeerContacts::overdue(std::chrono::milliseconds heartbeat_interval) const {
   BrokerIds ids;
   for (const auto& [id, contact] : contacts_)
     if (contact.silence >= kOverdueHeartbeats * heartbeat_interval) ids.push_back(id);

@@ -32,7 +32,7 @@ class PeerContacts {
   BrokerIds silent() const;
   /// The brokers that have missed heartbeats, including the silent ones. That is too little evidence for any change to
   /// the metadata.
-  BrokerIds overdue(std::chrono::milliseconds silence_max) const;
+  BrokerIds overdue(std::chrono::milliseconds heartbeat_interval) const;
   /// Whether the peer has sent nothing for longer than kPresumedDeadTimeMax.
   bool is_long_overdue(BrokerId peer) const;
   bool is_silent(BrokerId peer) const { return contacts_.contains(peer) && contacts_.at(peer).level != Level::kHeard; }

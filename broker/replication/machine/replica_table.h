@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <cstddef>
@@ -9,6 +10,7 @@
 #include <optional>
 #include <unordered_map>
 
+#include "broker/replication/machine/limits.h"
 #include "broker/replication/machine/log_latency.h"
 #include "broker/replication/machine/metadata_freshness.h"
 #include "broker/replication/machine/peer_contacts.h"
@@ -118,6 +120,11 @@ struct ReplicatorContext {
   PeerContacts contacts = {};
   MetadataFreshness freshness = {};
   protocol::Instant now = {};  // of the latest flush
+
+  std::chrono::milliseconds heartbeat_interval() const {
+    const auto timeout = std::min(settings.stream_timeout, settings.silence_max);
+    return std::min(timeout / kHeartbeatsPerStreamTimeout, kHeartbeatIntervalMax);
+  }
 
   void publish(TrackedReplica& replica, ReplicaWatermarks watermarks) const {
     watermarks.purge_limit = purge_limit(replica.state, watermarks.fully_replicated, brokers);

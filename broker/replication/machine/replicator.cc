@@ -143,11 +143,6 @@ struct Replicator::Parts {
     }
   }
 
-  std::chrono::milliseconds heartbeat_interval() const {
-    const auto timeout = std::min(context.settings.stream_timeout, context.settings.silence_max);
-    return std::min(timeout / kHeartbeatsPerStreamTimeout, kHeartbeatIntervalMax);
-  }
-
   /// Returns when to call it again.
   protocol::Instant review_contacts() {
     std::chrono::milliseconds silence_max = context.settings.silence_max;
@@ -163,7 +158,7 @@ struct Replicator::Parts {
         context.table.changed(replica);
       }
     }
-    return context.contacts.empty() ? protocol::Instant::max() : context.now + heartbeat_interval();
+    return context.contacts.empty() ? protocol::Instant::max() : context.now + context.heartbeat_interval();
   }
 
   /// Handles heartbeats, timeouts and the follower throttle, and returns when the next of them is due.
@@ -176,7 +171,7 @@ struct Replicator::Parts {
       if (now - peer.heard_at > context.settings.stream_timeout) silent.push_back(id);
       if (now >= peer.heartbeat_at) {
         statuses.send_heartbeat(id);
-        peer.heartbeat_at = now + heartbeat_interval();
+        peer.heartbeat_at = now + context.heartbeat_interval();
       }
       next = std::min(next, peer.heartbeat_at);
       if (!peer.chunk_ack_due) continue;

@@ -20,7 +20,7 @@ void StatusExchange::send_heartbeat(BrokerId peer) const {
   context_.host.send(
       peer, StreamStatus{context_.freshness.version(), !context_.brokers.status(peer).alive, context_.table.latencies(),
                          unreachable, context_.contacts.cannot_call(peer), context_.contacts.reaches_no_broker(),
-                         context_.contacts.overdue(context_.settings.silence_max)});
+                         context_.contacts.overdue(context_.heartbeat_interval())});
 }
 
 void StatusExchange::receive(BrokerId peer, const StreamStatus& status) {
@@ -61,7 +61,7 @@ bool StatusExchange::is_impaired() const {
 
 // It takes a second witness to tell a dead broker from a broken link. One that has registered as isolated is alive.
 BrokerIds StatusExchange::presumed_dead() const {
-  const BrokerIds overdue = context_.contacts.overdue(context_.settings.silence_max);
+  const BrokerIds overdue = context_.contacts.overdue(context_.heartbeat_interval());
   if (overdue.empty()) return {};
   BrokerIds ids = overdue;
   std::erase_if(
