@@ -368,6 +368,7 @@ class Interruptions(ClusterCase):
         self.await_state(lambda state: "audit" in [each["topic"] for each in state["offline_partitions"]], "the partition to be offline")
         shown = self.attempt("cluster elect --unclean --topic audit:0")
         self.assertRegex(shown.stderr, b"loses for good.*audit-0")
+        self.assertRegex(shown.stdout, b"PARTITION +LEADER.BEFORE ")
         self.assertIn("audit", [each["topic"] for each in self.state()["offline_partitions"]])
         (row,) = self.json("cluster elect --unclean --topic audit:0 --execute")["partitions"]
         self.assertEqual((row["result"], row["missing_replicas"]), ("elected", [3]))

@@ -57,6 +57,15 @@ json::object election_row(const ClusterState& state, const PartitionId& id) {
   return row;
 }
 
+/// The rows name the leaders before the election, which must not be taken for its result.
+std::string election_table(json::array rows) {
+  for (json::value& row : rows) {
+    const json::value leader = row.at("leader");
+    row.as_object()["leader_before"] = leader;
+  }
+  return section(rows, {"topic", "partition", "leader_before", "live_replicas", "missing_replicas", "result"});
+}
+
 /// Returns those that have failed or were not needed.
 Outcome<PartitionFailures> elect_all(ClientSession& session, ElectionType type, std::span<const PartitionId> ids) {
   PartitionFailures all;
@@ -90,9 +99,7 @@ Outcome<> run_elect(ClientSession& session, const ElectOptions& options) {
   }
   const bool executes = options.execute || !options.unclean;
   const auto report = [&](const std::string& last_line) {
-    const std::string table =
-        section(rows, {"topic", "partition", "leader", "live_replicas", "missing_replicas", "result"});
-    return session.report(table + last_line, json::object{{"executed", executes}, {"partitions", rows}});
+    return session.report(election_table(rows) + last_line, json::object{{"executed", executes}, {"partitions", rows}});
   };
   if (ids.empty()) return report("No partition needs an election.\n");
   if (options.unclean) {
