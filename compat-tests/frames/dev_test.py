@@ -3,6 +3,7 @@
 import json
 import pathlib
 import re
+import shutil
 import subprocess
 import tempfile
 import unittest
@@ -94,6 +95,27 @@ class Development(unittest.TestCase):
                                env={"PATH": f"{tools}:/usr/bin:/bin"})
         self.assertEqual(ended.stdout, "-B compat-tests/runs/test.py --quick a|b\n")
         self.assertEqual({"cmake", "mold", "git", "curl"} & set(ended.stderr.splitlines()[-1].split()), {"mold", "git"})
+
+    def cmake_calls_of_dev(self, command):
+        """Runs a copy of ./dev without its scripts, and with programs that do nothing."""
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        shutil.copy(pathlib.Path(__file__).resolve().parents[2] / "dev", folder)
+        (folder / "calls").touch()
+        idle = dict.fromkeys(("dpkg-query", "apt-cache", "apt-get", "pkg-config"), "")
+        for name, body in (idle | {"id": "echo 0", "cmake": 'echo "$@" >>calls'}).items():
+            (folder / name).write_text(f"#!/bin/sh\n{body}\n")
+            (folder / name).chmod(0o755)
+        ended = subprocess.run([folder / "dev", *command.split()], capture_output=True, text=True, check=False, env={"PATH": f"{folder}:/usr/bin:/bin"})
+        self.assertIn("python3", ended.stderr.splitlines()[-1], "it must get as far as its script")
+        return (folder / "calls").read_text()
+
+    def test_dev_builds_nothing_for_the_help_of_a_script(self):
+        for command in ("cluster", "bench site", "volume", "compare", "compat", "failures"):
+            self.assertEqual(self.cmake_calls_of_dev(f"{command} --help"), "", command)
+
+    def test_dev_enables_the_tests_before_it_builds_one_of_their_targets(self):
+        for command in ("bench site", "volume folder", "failures"):
+            self.assertRegex(self.cmake_calls_of_dev(command), r"\A--preset release -DBRAID_TESTS=ON\n--build ", command)
 
 
 if __name__ == "__main__":
