@@ -204,10 +204,13 @@ class EtcdUpgrade(unittest.TestCase):
             self.assertEqual(contents(member), stored)
             member.stop()
 
-    def test_a_volume_that_plain_3_5_has_upgraded_takes_a_further_start(self):
+    def test_a_volume_that_plain_3_5_has_upgraded_takes_a_further_successful_start(self):
         member, stored = self.old_member()
         member.environment = {"PATH": str(etcd_releases.programs("3.5"))}
         self.expect_versions(member, stored, "3.5")
+        member.environment = self.image | {"ETCD_MAX_WALS": "invalid"}
+        member.start(wait=False)
+        self.assertNotEqual(member.wait(), 0)
         member.environment = self.image | {"ETCD_SNAPSHOT_COUNT": "100000"}
         self.expect_versions(member, stored, "3.5", "3.6")
 
@@ -236,6 +239,14 @@ class EtcdUpgrade(unittest.TestCase):
         self.expect_refusal(member, "so nothing was changed")
         (member.directory / "member/snap/db").write_bytes(b"damaged" * 10_000)
         self.expect_refusal(member, "cannot read the cluster's version")
+
+    def test_3_5_does_not_start_without_its_marker(self):
+        member, _ = self.old_member()
+        (member.directory / "member.3.4").mkdir()
+        (member.directory / "etcd-3.5.snapshots").symlink_to("missing/marker")
+        member.start(wait=False)
+        self.assertEqual(member.wait(), 1)
+        self.assertIn("so etcd 3.5 was not started", member.log())
 
     def test_a_volume_of_a_later_version_is_refused(self):
         etcd = Etcd(self.folder)
