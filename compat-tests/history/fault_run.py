@@ -61,7 +61,7 @@ class FaultRun:
             self._inject_under_load(faults, writers)
             for writer in writers:
                 writer.stop()
-            self._await_relocation()
+            self.await_relocation()
             self.scattered.check()
             for mode in MODES:
                 for index in range(PARTITIONS):
@@ -76,7 +76,7 @@ class FaultRun:
         assert not any(topic["error_code"] for topic in created), created
         wait_until(self._is_replicated, "the topics")
 
-    def _await_relocation(self) -> None:
+    def await_relocation(self) -> None:
         for broker in self.cluster.brokers.values():
             if broker.settings.get("storage.layout") != "partition":
                 for mode in MODES:

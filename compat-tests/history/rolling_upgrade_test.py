@@ -23,6 +23,7 @@ from harness.cluster import Cluster
 from harness.cluster_admin import Admin
 from harness.cluster_calls import await_isr
 from harness.cluster_faults import FAULTS, Fault
+from harness.http_pages import scrape
 from harness.odd_batches import batch, record
 from harness.records_on_the_wire import record_batch
 from harness.releases import released_program
@@ -41,6 +42,7 @@ RELOCATION_KEY_LEVEL = 5
 SEED = int(os.environ.get("BRAID_SEED") or random.SystemRandom().randrange(1 << 32))
 LEVEL_RAISED = "a higher feature level"
 ENTRIES_PER_SNAPSHOT = 1024
+PROBE_INTERVAL_SECONDS = 1
 TOPIC, BROKER = 2, 4
 UNSUPPORTED_VERSION, INVALID_CONFIG = 35, 40
 COMPACTED = {"cleanup.policy": "compact", "segment.ms": 1, "min.cleanable.dirty.ratio": 0, "delete.retention.ms": 0}
@@ -129,7 +131,7 @@ class RollingUpgrade(unittest.TestCase):
             self.session = stack.enter_context(contextlib.closing(Session(*(broker.port for broker in cluster.brokers.values()))))
             self.session.create("compacted", configs=COMPACTED, replicas=3)
             self.put("kept", "value")
-            run = FaultRun(cluster, directory, random.Random(SEED))
+            run = self.fault_run = FaultRun(cluster, directory, random.Random(SEED))
             run.run(self.steps(previous))
             # The last leader may not have removed its own copy of the tombstone yet.
             self.assertEqual({key: value for key, value in self.compacted().items() if value is not None}, {"kept": "value"})
@@ -154,6 +156,32 @@ class UpgradeFromTheLatestRelease(RollingUpgrade):
 
     def old_program(self):
         return released_program("fab5cb60")
+
+    def steps(self, previous):
+        return [Fault("relocation by the previous release", lambda _cluster, _victim: self.fault_run.await_relocation(), True), *super().steps(previous)]
+
+    def test_probes_begin_at_the_new_level(self):
+        """The previous release would take the sender of an ApiVersions request for a client, and audit its transaction markers."""
+        with Cluster(0) as cluster:
+            new, old = cluster.add_broker(start=False), cluster.add_broker(start=False)
+            old.program = self.old_program()
+            cluster.start_brokers()
+            wait_until(lambda: Admin(new.port).create("t", on=[[1, 2]]) == 0, "the topic")
+            wait_until(lambda: Admin(new.port).produce("t") == {0}, "a replicated write")
+
+            def receives_probes():
+                def count():
+                    return scrape(old).sum("kafka_network_requestmetrics_requests_total", request="ApiVersions")
+
+                before = count()
+                time.sleep(4 * PROBE_INTERVAL_SECONDS)
+                return count() > before + 1
+
+            self.assertFalse(receives_probes())
+            self.assertEqual(old.stop(), 0)
+            old.program = PROGRAM
+            old.start()
+            wait_until(receives_probes, "probes")
 
 
 class QueueFormatInAMixedCluster(unittest.TestCase):
