@@ -263,6 +263,15 @@ class Isolation(unittest.TestCase):
             cluster.heal()
             await_return(cluster)
 
+    def test_the_log_says_when_an_unreachable_broker_is_fenced(self):
+        with Cluster(3, {**PATIENT, "broker.session.timeout.ms": 4000}, partitionable=True) as cluster:
+            good = cluster.brokers[2]
+            create_in_all_modes(cluster)
+            cluster.partition([1], [2, 3])
+            good.logged("brokers hold a lease but are unreachable")
+            cluster.partition([1], [ETCD])
+            good.logged("an unreachable broker has been fenced broker=1")
+
     def test_a_leader_without_etcd_learns_from_its_peers_that_it_was_replaced(self):
         with Cluster(3, {**PATIENT, "broker.session.timeout.ms": 4000}, partitionable=True) as cluster, ThreadPoolExecutor() as pool:
             old = cluster.brokers[1]
