@@ -40,7 +40,9 @@ class DueFiles {
 
   void roll_at(std::int64_t time_ms) {
     if (time_ms > state_.now_ms) return plan_again_at(time_ms);
-    if (state_.files.back().file.active) plan_.rolls = true;
+    if (!state_.files.back().file.active) return;
+    plan_.rolls = true;
+    plan_.memory.next_rewrite_bytes = 0;  // rolls have their own pause
   }
 
   /// The work begins as late as it safely can, because records that are deleted meanwhile need no copy. A partition
@@ -99,12 +101,19 @@ class DueFiles {
     return pins;
   }
 
+  /// A new file alone does not end the pause: large internal topics fill files themselves, which are then due too.
   void rewrite_internal_topics() {
     PlannerMemory& memory = plan_.memory;
     const LogPosition active = state_.files.back().file.position;
-    if (memory.rewritten_into == active && state_.uptime_ms < memory.rewritten_at_ms + pause_ms_) return;
+    const std::int64_t remaining_pause_ms = memory.rewritten_at_ms + pause_ms_ - state_.uptime_ms;
+    if (remaining_pause_ms > 0 && memory.rewritten_into == active) return;
+    if (remaining_pause_ms > 0 && state_.appended.all < memory.next_rewrite_bytes)
+      return plan_again_at(state_.now_ms + remaining_pause_ms);
     memory.rewritten_into = active;
     memory.rewritten_at_ms = state_.uptime_ms;
+    memory.next_rewrite_bytes = state_.appended.all;
+    for (const FileUse& use : state_.files)
+      memory.next_rewrite_bytes += kAppendedBytesPerRewrittenByte * use.internal_bytes;
     plan_.rewrites_internal_topics = true;
   }
 

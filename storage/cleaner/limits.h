@@ -120,6 +120,8 @@ inline constexpr std::int64_t kErasureFollowUpMs = 10'000;
 /// However small segment.ms is, erasure rolls the log only once in half a retention check, within these bounds.
 inline constexpr std::int64_t kErasurePauseMsMin = 500;
 inline constexpr std::int64_t kErasurePauseMsMax = 60'000;
+/// The internal topics are rewritten more often only if the log grows by this many times their size in between.
+inline constexpr std::int64_t kAppendedBytesPerRewrittenByte = 8;
 /// The log is not rolled by time for a topic whose retention would then keep more files than this.
 inline constexpr std::int64_t kFilesRolledByTimeMax = 2048;
 /// Kafka's default, for the records of a removed partition whose topic was never seen in this directory.

@@ -49,6 +49,7 @@ struct PlannerMemory {
 
   LogPosition rewritten_into;  // the file that was active when the internal topics were last rewritten for erasure
   std::int64_t rewritten_at_ms = 0;
+  std::int64_t next_rewrite_bytes = 0;  // from this AppendedBytes::all on, a new file ends the pause after a rewrite
 
   Verdicts space_verdicts;
   Verdicts erasure_verdicts;

@@ -384,6 +384,47 @@ TEST(Planner, LooksOnlyAtTheFilesThatHaveChanged) {
   EXPECT_FALSE(plan.boundaries.empty());
 }
 
+TEST(Planner, RewritesTheInternalTopicsForEachNewFileOnlyIfOtherRecordsFilledIt) {
+  struct Case {
+    std::int64_t internal_bytes;
+    std::int64_t bytes_per_second;
+    bool deletes_in_active_file;
+    int rewrites;
+  };
+  constexpr std::int64_t kStartMs = 1'700'000'000'000;
+  constexpr int kSeconds = 60;
+  constexpr std::int64_t kPauseMs = 20'000;
+  // In the last case, the second rewrite follows the one roll that erasure asks for.
+  for (const Case& each : {Case{kMiB, kFileBytes, false, kSeconds}, Case{kFileBytes, kFileBytes, false, 8},
+                           Case{kFileBytes, 0, false, 3}, Case{kFileBytes, 0, true, 4}}) {
+    Plan plan;
+    int rewrites = 0;
+    for (int second = 0; second < kSeconds; ++second) {
+      std::vector<FileUse> files(2);
+      files[0].file.position = LogPosition{second * kFileBytes};
+      files[0].file.bytes = kFileBytes;
+      files[0].internal_bytes = each.internal_bytes;
+      files[0].user_bytes = kFileBytes - each.internal_bytes;
+      files[1].file.position = LogPosition{(second + 1) * kFileBytes};
+      files[1].file.active = true;
+      std::map<LogPosition, std::int64_t> deadlines{{files[0].file.position, kStartMs}};
+      if (each.deletes_in_active_file && second == 0) deadlines[files[1].file.position] = kStartMs;
+      const Survey survey;
+      const std::int64_t uptime_ms = std::int64_t{1000} * second;
+      plan = plan_cleaning({.survey = survey,
+                            .deadlines = deadlines,
+                            .files = files,
+                            .appended = {second * each.bytes_per_second},
+                            .now_ms = kStartMs + uptime_ms,
+                            .uptime_ms = uptime_ms,
+                            .retention_interval_ms = 2 * kPauseMs},
+                           plan.memory);
+      rewrites += plan.rewrites_internal_topics ? 1 : 0;
+    }
+    EXPECT_EQ(rewrites, each.rewrites) << each.internal_bytes << " bytes, " << each.bytes_per_second << " a second";
+  }
+}
+
 }  // namespace planner_test
 }  // namespace
 }  // namespace braid::storage
