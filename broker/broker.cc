@@ -213,7 +213,7 @@ std::string Broker::Wiring::start_services() {
   parts_->schedules.start();
   parts_->producer_expiry.start();
   parts_->renew_in_each_file(parts_->stores.metadata_store());
-  parts_->directories.start_cleaning([this] { parts_->renew(); });
+  parts_->directories.start_cleaning([this](const HostedStore& store) { parts_->renew(&store); });
   return run_step(start_authentication(authentication_, parts_->metadata));
 }
 

@@ -112,17 +112,18 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
 
 void NodeParts::renew_in_each_file(HostedStore& store) {
   store.watch_growth(next_renewal(store), [this, &store] {
-    if (!renew()) return store.log().progress().written;  // tried again at the next turn
+    if (!renew(nullptr)) return store.log().progress().written;  // tried again at the next turn
     return next_renewal(store);
   });
 }
 
-bool NodeParts::renew() {
-  if (!metadata.renew()) return false;
-  groups.renew();
-  transactions.runtime().renew();
-  share_coordinator.runtime().renew();
-  schedules.progress_logs().renew();
+bool NodeParts::renew(const HostedStore* only) {
+  const bool includes_metadata = only == nullptr || only == &stores.metadata_store();
+  if (includes_metadata && !metadata.renew()) return false;
+  groups.renew(only);
+  transactions.runtime().renew(only);
+  share_coordinator.runtime().renew(only);
+  schedules.progress_logs().renew(only);
   return true;
 }
 

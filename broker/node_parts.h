@@ -50,8 +50,9 @@ struct NodeParts {
   /// Topics and groups are kept for long, and the log's oldest files with them: from now on what is alive is said again
   /// once a file, unless it fills such a file itself.
   void renew_in_each_file(HostedStore& store);
-  /// Appends the live records of the internal topics again, now. False if the log has no space for that yet.
-  bool renew();
+  /// Appends the live records of the internal topics again, now: those in the store `only`, or all if it is null. False
+  /// if the log has no space for that yet.
+  bool renew(const HostedStore* only);
 
   AuditLog audit;
   Authorizer authorizer;

@@ -36,7 +36,7 @@ class Directory {
     std::chrono::milliseconds stall_timeout;
     std::function<void(HostedStore&)> on_opened = {};  // for a secondary store, before any of its partitions is open
     std::function<void()> on_sample = {};              // after each sample of the metadata directory's disk
-    std::function<void()> rewrite_internal = {};       // see LogCleaner
+    std::function<void(const HostedStore&)> rewrite_internal = {};  // see LogCleaner
   };
 
   /// `index` is its place in StoreSet::directories().

@@ -87,7 +87,7 @@ void DirectorySet::on_store_opened(std::function<void(HostedStore&)> listener) {
     if (directory.entry().store != nullptr) on_store_opened_(*directory.entry().store);
 }
 
-void DirectorySet::start_cleaning(std::function<void()> rewrite_internal) {
+void DirectorySet::start_cleaning(std::function<void(const HostedStore&)> rewrite_internal) {
   context_.rewrite_internal = std::move(rewrite_internal);
   for (Directory& directory : directories_) directory.start_cleaning();
 }

@@ -25,7 +25,7 @@ class DirectorySet {
   /// The listener is called periodically, to read disk_state() and full_stores().
   void on_sample(std::function<void()> listener) { context_.on_sample = std::move(listener); }
   /// Once the metadata is loaded. See LogCleaner for the argument.
-  void start_cleaning(std::function<void()> rewrite_internal);
+  void start_cleaning(std::function<void(const HostedStore&)> rewrite_internal);
 
   DirectoryPlacement& placement() { return placement_; }
   /// The metadata directory comes first.

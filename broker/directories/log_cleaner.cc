@@ -40,7 +40,7 @@ storage::Offset lowest_retention_floor(const Partition& partition) {
 }  // namespace
 
 LogCleaner::LogCleaner(PartitionRegistry& registry, MetadataLog& metadata, const ReplicaMover& mover,
-                       HostedStore& store, std::function<void()> rewrite_internal)
+                       HostedStore& store, std::function<void(const HostedStore&)> rewrite_internal)
     : registry_(registry),
       metadata_(metadata),
       mover_(mover),

@@ -25,9 +25,10 @@ class ExpiryApprovals;
 /// Created, used and destroyed on the lane's thread; the destructor interrupts the current round.
 class LogCleaner final : private storage::CleanerHost {
  public:
-  /// The references must outlive this object. The metadata must have been loaded.
+  /// The references must outlive this object. The metadata must have been loaded. `rewrite_internal` appends the live
+  /// records of a store's internal partitions again.
   LogCleaner(PartitionRegistry& registry, MetadataLog& metadata, const ReplicaMover& mover, HostedStore& store,
-             std::function<void()> rewrite_internal);
+             std::function<void(const HostedStore&)> rewrite_internal);
   ~LogCleaner() override;
 
   std::shared_ptr<const storage::CleanerStatus> status() const { return cleaner_.status(); }
@@ -59,7 +60,7 @@ class LogCleaner final : private storage::CleanerHost {
   void keep_producers(const storage::PartitionKey& key, storage::Offset end) override;
   void compacted(const storage::PartitionKey& key, storage::Offset end) override;
   void start_moved(const storage::PartitionKey& key) override;
-  void rewrite_internal_topics() override { rewrite_internal_(); }
+  void rewrite_internal_topics() override { rewrite_internal_(store_); }
 
   PartitionRegistry& registry_;
   LaneServices& lane_ = registry_.lane();
@@ -67,7 +68,7 @@ class LogCleaner final : private storage::CleanerHost {
   const ReplicaMover& mover_;
   HostedStore& store_;
   const std::string path_;
-  const std::function<void()> rewrite_internal_;
+  const std::function<void(const HostedStore&)> rewrite_internal_;
   const std::shared_ptr<Signals> signals_ = std::make_shared<Signals>();
   const std::shared_ptr<ExpiryApprovals> approvals_;
   std::chrono::milliseconds retention_interval_{0};

@@ -95,7 +95,7 @@ TestNode::TestNode(const Settings& settings, storage::LogStore* store, Volumes* 
     parts_.share_coordinator.start();
     parts_.schedules.start();
     parts_.tiering->start();
-    parts_.directories.start_cleaning([this] { parts_.renew(); });
+    parts_.directories.start_cleaning([this](const HostedStore& cleaned) { parts_.renew(&cleaned); });
     parts_.directories.placement().resume_moves();
   });
 }

@@ -8,14 +8,16 @@ import tempfile
 import time
 import unittest
 
+from harness import log_dirs
 from harness.broker import PATIENCE_SECONDS, Broker, eventually, run
 from harness.cluster_admin import TOPIC, Admin
 from harness.disks import BATCH, MIB, STORAGE_ERROR, small_disk, until_refused
 from harness.http_pages import scrape
 from harness.records_on_the_wire import batch_around, delete_records, fetch_request, fetched, produce, record_batch, varint
-from harness.transaction_calls import Session
+from harness.transaction_calls import GROUP, Session
 from harness.wire import Client
 
+OFFSETS = "__consumer_offsets"
 SEGMENT = {"segment.ms": 1000}
 LARGE = record_batch(value=b"x" * 190_000, timestamp=int(time.time() * 1000))
 SETTINGS = {"storage.layout": "commitlog", "log.retention.ms": -1, "log.initial.task.delay.ms": 0, "log.retention.check.interval.ms": 200,
@@ -116,6 +118,29 @@ class Erasure(unittest.TestCase):
         self.start()
         eventually(lambda: not self.grep(b"secret-of-") and self.overdue() == (0, 0), "the records to be erased")
         self.assertEqual(len(self.session.batches("kept")), 4)
+
+    def test_erasure_rewrites_only_the_committed_offsets_of_its_own_directory(self):
+        first, second = self.directory / "first", self.directory / "second"
+        self.start(**{"log.dirs": log_dirs.joined((first, second))})
+        self.session.create("kept")
+        log_dirs.move(self.broker.port, ("kept", 0), second)
+        self.session.call((GROUP, "g"), "offset_commit", 2, group_id="g", generation_id_or_member_epoch=-1, retention_time_ms=-1,
+                          topics=[{"name": "kept", "partitions": [{"committed_offset": 0}]}])
+
+        def rewrites_while_erasing(topic, offsets_directory):
+            self.session.create(topic, 1, SEGMENT)
+            log_dirs.move(self.broker.port, (topic, 0), second)
+            log_dirs.move(self.broker.port, (OFFSETS, 0), offsets_directory)
+            before = self.session.offset_at(OFFSETS)
+            for end in (1, 2):  # the second file also holds the directory's relocation catalog
+                self.write("kept", b"stays", b"public")
+                self.write(topic, b"key", b"secret")
+                delete_records(self.client, topic, end)
+                eventually(lambda: not self.grep(b"secret"), "the record to be erased")
+            return self.session.offset_at(OFFSETS) - before
+
+        self.assertEqual(rewrites_while_erasing("apart", first), 0)
+        self.assertGreater(rewrites_while_erasing("together", second), 0)
 
     def test_holes_free_a_full_tmpfs_and_leave_the_response_of_a_stalled_consumer_whole(self):
         self.directory = self.enterContext(small_disk(48))

@@ -50,7 +50,7 @@ class CleanerHost {
   virtual void compacted(const PartitionKey& key, Offset end) = 0;
   /// Retention has moved the partition's log start, durably.
   virtual void start_moved(const PartitionKey& key) = 0;
-  /// Asks the internal topics to append their live records again, because they pin an old file.
+  /// Asks the internal partitions of this store to append their live records again, because they pin an old file.
   virtual void rewrite_internal_topics() = 0;
 };
 

@@ -48,7 +48,7 @@ class GroupCoordinator final : private TopicFollower {
   void marker_appended(const Partition& partition, const protocol::EndTxnMarker& marker) {
     runtime_.marker_appended(partition, marker);
   }
-  void renew() { runtime_.renew(); }
+  void renew(const HostedStore* only) { runtime_.renew(only); }
   std::int64_t live_bytes() const { return runtime_.live_bytes(); }
 
  private:

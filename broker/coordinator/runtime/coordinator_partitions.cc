@@ -108,15 +108,21 @@ boost::asio::awaitable<void> CoordinatorPartitions::load_all() {
 
 // -- renewal
 
-void CoordinatorPartitions::renew() {
-  renewal_wanted_ = true;
+void CoordinatorPartitions::renew(const HostedStore* only) {
+  for (const auto& [index, log] : logs_)
+    if (only == nullptr || only == &log->partition().store()) renewals_.insert(index);
   if (!std::exchange(renewing_, true)) spawn(lane_.loop(), renew_all());
 }
 
 boost::asio::awaitable<void> CoordinatorPartitions::renew_all() {
-  while (std::exchange(renewal_wanted_, false)) {
-    const auto all = led();
-    for (const auto& log : all) co_await log->renew();
+  while (!renewals_.empty()) {
+    const std::set<std::int32_t> indexes = std::exchange(renewals_, {});
+    for (const std::int32_t index : indexes) {
+      const auto found = logs_.find(index);
+      if (found == logs_.end()) continue;
+      const std::shared_ptr<CoordinatorLog> log = found->second;
+      co_await log->renew();
+    }
   }
   renewing_ = false;
 }

@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -43,8 +44,9 @@ class CoordinatorPartitions : private LeadershipListener {
   /// A transaction marker was just appended. Partitions of other topics are ignored.
   void marker_appended(const Partition& partition, const protocol::EndTxnMarker& marker);
 
-  /// Rewrites all live records in the background, so that they keep no old CommitLog file.
-  void renew();
+  /// Rewrites live records in the background, so that they keep no old CommitLog file: those in the store `only`, or
+  /// all if it is null.
+  void renew(const HostedStore* only);
   std::int64_t live_bytes() const;
 
  protected:
@@ -72,7 +74,7 @@ class CoordinatorPartitions : private LeadershipListener {
   std::map<std::int32_t, std::shared_ptr<CoordinatorLog>> logs_;  // by partition
   std::deque<std::shared_ptr<CoordinatorLog>> loading_;
   bool renewing_ = false;
-  bool renewal_wanted_ = false;
+  std::set<std::int32_t> renewals_;  // the partitions that wait for one
 
   Timer timer_;
   std::optional<protocol::Instant> armed_for_;
