@@ -126,16 +126,22 @@ class Soak(unittest.TestCase):
         self.ports = [broker.port for broker in self.cluster.brokers.values()]
 
     def await_health(self):
+        lagging = []
+
         def is_in_sync(port):
             time.sleep(0.1)
             try:
                 topics = Admin(port).metadata(None)["topics"]
             except (OSError, AssertionError):
                 return False  # a broker with a bad disk closes its connections
-            return all(len(each["isr_nodes"]) == (len(each["replica_nodes"]) if topic["name"].startswith(CLUSTER_ID) else 3) and each["leader_id"] > 0
-                       for topic in topics for each in topic["partitions"])
+            lagging[:] = [(topic["name"], each) for topic in topics for each in topic["partitions"]
+                          if len(each["isr_nodes"]) != (len(each["replica_nodes"]) if topic["name"].startswith(CLUSTER_ID) else 3) or each["leader_id"] <= 0]
+            return not lagging
 
-        eventually(lambda: all(map(is_in_sync, self.ports)), "all replicas to be in sync")
+        try:
+            eventually(lambda: all(map(is_in_sync, self.ports)), "all replicas to be in sync")
+        except AssertionError as timeout:
+            raise AssertionError(f"{timeout}; the last response had {len(lagging)} other partitions, such as {lagging[:3]}") from None
 
     def write_expiring_records(self):
         """Large batches that keep the log's files turning over, with enough records for queues to reach their files."""

@@ -3,6 +3,7 @@
 Writers fill the topic INPUT. Copiers write each committed value of it to OUTPUT, and commit their position in the same transaction.
 """
 
+import bisect
 import collections
 import dataclasses
 import graphlib
@@ -64,7 +65,13 @@ def runs_of(batches):
         yield Run(producer, records[0][0], math.inf, None, records)
 
 
+def records_between(records: list, begin: int, end: int) -> list:
+    return records[bisect.bisect_left(records, (begin,)):bisect.bisect_left(records, (end,))]
+
+
 class Checker:
+    """A soak has hundreds of thousands of polls and transactions, so no rule compares all pairs of them."""
+
     def __init__(self, history):
         self.history = history
         self.runs = {partition: list(runs_of(batches)) for partition, batches in history.logs.items()}
@@ -89,7 +96,7 @@ class Checker:
             for offset, _, value in poll.records:
                 if not self.visible[poll.partition, value] or offset >= poll.stable or poll.time < self.writers[value].commit_sent:
                     yield f"{value} was read at offset {offset} of {poll.partition} while it was not committed and stable"
-            if poll.span and poll.records != [record for record in self.records[poll.partition] if poll.span[0] <= record[0] < poll.span[1]]:
+            if poll.span and poll.records != records_between(self.records[poll.partition], *poll.span):
                 yield f"the fetch of {poll.span} in {poll.partition} differs from the final log"
 
     def stability(self):
@@ -119,17 +126,23 @@ class Checker:
         consumed = collections.Counter(value for partition, end in self.history.positions.items() for offset, _, value in self.records[INPUT, partition]
                                        if offset < end)
         yield from (f"{value} was consumed {consumed[value]} times and copied {copied[value]} times" for value in (copied - consumed) + (consumed - copied))
-        instances = {(each.transactional_id, *each.instance) for each in self.history.transactions}
+        instances = collections.defaultdict(list)
+        for name, instance in sorted({(each.transactional_id, each.instance) for each in self.history.transactions}):
+            instances[name].append(instance)
         for each in self.committed:
-            if any(name == each.transactional_id and each.instance[1] < sent and answered < each.commit_sent for name, sent, answered in instances):
+            known = instances[each.transactional_id]
+            newer = known[bisect.bisect_right(known, (each.instance[1], math.inf)):bisect.bisect_left(known, (each.commit_sent,))]
+            if any(answered < each.commit_sent for _, answered in newer):
                 yield f"{each.name} committed after a newer instance had fenced it"
 
     def aborted_lists(self):
         aborted = {partition: sorted((run.first, run.marker_offset, run.producer) for run in runs if run.marker == "abort" and run.records)
                    for partition, runs in self.runs.items()}
+        last_markers = {partition: list(itertools.accumulate((marker for _, marker, _ in runs), max)) for partition, runs in aborted.items()}
         for poll in filter(lambda poll: poll.span, self.history.polls):
-            begin, end = poll.span
-            expected = [(producer, first) for first, marker, producer in aborted[poll.partition] if first < end and marker >= begin and begin < end]
+            (begin, end), runs = poll.span, aborted[poll.partition]
+            candidates = runs[bisect.bisect_left(last_markers[poll.partition], begin):bisect.bisect_left(runs, (end,))]
+            expected = [(producer, first) for first, marker, producer in candidates if marker >= begin and begin < end]
             if poll.aborted != expected:
                 yield f"the fetch of {poll.span} in {poll.partition} lists {poll.aborted} as aborted instead of {expected}"
 

@@ -18,6 +18,7 @@ PARTITIONS = 3
 ALL = list(itertools.product((INPUT, OUTPUT), range(PARTITIONS)))
 GROUP = "copiers"
 PATIENT_MS = 600_000
+ABANDONED_IDS = 1000  # the soak erases files twice a second, and each time the brokers rewrite the state of every id
 
 
 class Workload:
@@ -134,8 +135,10 @@ class Workload:
 
     def _abandon(self, session, chance):
         """Leaves transactions to their timeout, which races with their writes."""
+        numbers = itertools.cycle(range(ABANDONED_IDS))
         while not self._stop.wait(0.5):
-            transaction = self._begin(f"abandoned-{next(self._numbers)}", (0, 0), chance.randint(1, 2))
+            number = next(numbers)
+            transaction = self._begin(f"abandoned-{number}", (0, 0), 1 + number % 2)
             try:
                 self._write(Producer(session, transaction.transactional_id, transaction.version, chance.choice((1, 100))), chance, transaction)
             except Refused as refusal:
