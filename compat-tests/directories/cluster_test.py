@@ -13,7 +13,9 @@ from harness.cluster_calls import append, await_isr, create, first_partition
 from harness.disks import BATCH, MIB, small_disk
 from harness.faults import Faults
 from harness.partition_calls import delete_records, list_offset, produce
+from harness.records_on_the_wire import produce_request, record_batch
 from harness.transaction_calls import Session
+from harness.wire import Client
 
 MODES = ("sync", "majority", "async")
 SETTINGS = {"commitlog.file.bytes": 1 << 20, "commitlog.tail.bytes": 4 << 20, "auto.leader.rebalance.enable": "false",
@@ -154,6 +156,33 @@ class HungDirectory(ThreeBrokers):
         self.expect_failover()
         self.assertEqual(first_partition(self.other, "healthy")["leader_id"], 1)
         self.faults.end("syncs-wait")
+
+
+class MoveCost(ThreeBrokers):
+    def cpu_seconds_to_move(self, topic, elections):
+        admin = Admin(self.broker.port)
+        self.assertEqual(create(self.broker, topic, [1, 2]), 0)
+        for replicas in [[2, 1], [1, 2]] * (elections // 2):
+            append(self.cluster, topic)
+            self.assertEqual(admin.reassign(topic, replicas), 0)
+            eventually(lambda leader=replicas[0]: first_partition(self.broker, topic)["leader_id"] == leader or admin.elect(PREFERRED, topic) == 0, "an election")
+        append(self.cluster, topic)
+        log_dirs.move(self.broker.port, (topic, 0), self.first)
+        with Client(self.broker.port) as client:
+            for _ in range(200):
+                client.send(produce_request(topic, 0, record_batch(), acks=1) * 500)
+                for _ in range(500):
+                    client.receive_frame()
+        self.assertGreater(append(self.cluster, topic), 100_000)
+        before = self.broker.cpu_seconds()
+        log_dirs.move(self.broker.port, (topic, 0), self.second)
+        return self.broker.cpu_seconds() - before
+
+    def test_the_cpu_time_per_batch_does_not_grow_with_the_leader_epochs(self):
+        self.start()
+        new, old = self.cpu_seconds_to_move("new", 0), self.cpu_seconds_to_move("old", 1000)
+        print(f"CPU seconds: {new:.2f} with one epoch, {old:.2f} with 1000")
+        self.assertLess(old, 2 * new + 0.1)
 
 
 if __name__ == "__main__":

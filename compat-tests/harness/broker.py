@@ -102,9 +102,6 @@ class Broker(BraidProcess):
     def peak_resident_bytes(self):
         return self.resident_bytes("VmHWM")
 
-    def cpu_seconds(self):
-        return time.clock_gettime(~self.process.pid << 3 | 2)  # the id that clock_getcpuclockid() returns on Linux
-
     def kill(self):
         """Also deletes the default data directory. The log stays readable."""
         super().kill()

@@ -134,6 +134,10 @@ class ServerProcess(abc.ABC):
         """The output of the latest run."""
         return self.log_path.read_bytes()[self._log_start:].decode(errors="replace")
 
+    def cpu_seconds(self) -> float:
+        assert self.process is not None
+        return time.clock_gettime(~self.process.pid << 3 | 2)  # the id that clock_getcpuclockid() returns on Linux
+
     def logged(self, text: str) -> list[str]:
         """Waits for lines with this text, and returns them."""
         try:

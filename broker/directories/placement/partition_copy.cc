@@ -1,6 +1,8 @@
 #include "broker/directories/placement/partition_copy.h"
 
 #include <algorithm>
+#include <span>
+#include <vector>
 
 #include "broker/directories/limits.h"
 #include "broker/indexing/queue_format_service.h"
@@ -135,9 +137,14 @@ Result<void> PartitionCopy::create(const Partition& original, Offset start) {
 }
 
 /// Epochs may begin in a gap, or have no records at all.
-Result<void> PartitionCopy::advance_to(const Partition& original, Offset end, const storage::Batch& next) {
+Result<void> PartitionCopy::advance_to(std::span<const storage::EpochStart> epochs, Offset end,
+                                       const storage::Batch& next) {
   storage::LogStore& log = target_.log();
-  for (const storage::EpochStart& epoch : original.view().epochs) {
+  // This runs for each batch, so it must not visit all epochs of an old partition.
+  auto first = epochs.begin();
+  if (const auto known = log.view(*copy_).epochs; !known.empty())
+    first = std::ranges::upper_bound(epochs, known.back().epoch, {}, &storage::EpochStart::epoch);
+  for (const storage::EpochStart& epoch : std::span(first, epochs.end())) {
     const storage::PartitionView copied = log.view(*copy_);
     if (epoch.start > end) break;
     if (!copied.epochs.empty() && epoch.epoch <= copied.epochs.back().epoch) continue;
@@ -148,6 +155,9 @@ Result<void> PartitionCopy::advance_to(const Partition& original, Offset end, co
 }
 
 Result<void> PartitionCopy::append_read(const Partition& original) {
+  // The view of a relocated partition copies its epochs, and the next view overwrites them.
+  const auto viewed = original.view().epochs;
+  const std::vector<storage::EpochStart> original_epochs(viewed.begin(), viewed.end());
   for (const protocol::ByteView bytes : read_.batches) {
     const protocol::RecordBatch header(bytes);
     const Offset base{header.base_offset()};
@@ -156,7 +166,7 @@ Result<void> PartitionCopy::append_read(const Partition& original) {
     TRY_DO(create(original, std::min(base, next_)));
     storage::Batch batch = copied_batch(original, bytes, storage::LeaderEpoch{header.partition_leader_epoch()},
                                         registry_.lane().clock().wall_now());
-    TRY_DO(advance_to(original, base, batch));
+    TRY_DO(advance_to(original_epochs, base, batch));
     if (const auto epochs = target_.log().view(*copy_).epochs; !epochs.empty())
       batch.epoch = std::max(batch.epoch, epochs.back().epoch);
     TRY(const storage::Appended appended, target_.log().append_at(*copy_, base, batch, kCopyPurpose));
@@ -174,8 +184,8 @@ Result<void> PartitionCopy::copy_state(const Partition& original) {
   TRY_DO(create(original, next_));
   const Offset end = original.view().end;
   const storage::GapBatch gap = storage::make_gap_batch(1, 0);
-  TRY_DO(advance_to(original, end,
-                    copied_batch(original, gap, original.leader_epoch(), registry_.lane().clock().wall_now())));
+  const storage::Batch next = copied_batch(original, gap, original.leader_epoch(), registry_.lane().clock().wall_now());
+  TRY_DO(advance_to(original.view().epochs, end, next));
   const ProducerTable& producers = original.producers();
   target_.log().keep_state(*copy_, producers.reversible_from().value_or(end), producers.encode());
   TRY_DO(note(target_.parts().relocation->layout().persist_state(*copy_)));

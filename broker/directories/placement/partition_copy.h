@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <utility>
 
 #include "broker/directories/placement/placement_rules.h"
@@ -54,7 +55,8 @@ class PartitionCopy {
   protocol::Result<void> append_read(const Partition& original);
   protocol::Result<void> copy_state(const Partition& original);
   protocol::Result<void> create(const Partition& original, storage::Offset start);
-  protocol::Result<void> advance_to(const Partition& original, storage::Offset end, const storage::Batch& next);
+  protocol::Result<void> advance_to(std::span<const storage::EpochStart> epochs, storage::Offset end,
+                                    const storage::Batch& next);
   protocol::Result<void> note(const protocol::Result<storage::LogPosition>& position);
 
   PartitionRegistry& registry_;
