@@ -165,7 +165,8 @@ class MoveCost(ThreeBrokers):
         for replicas in [[2, 1], [1, 2]] * (elections // 2):
             append(self.cluster, topic)
             self.assertEqual(admin.reassign(topic, replicas), 0)
-            eventually(lambda leader=replicas[0]: first_partition(self.broker, topic)["leader_id"] == leader or admin.elect(PREFERRED, topic) == 0, "an election")
+            eventually(lambda leader=replicas[0]: first_partition(self.broker, topic)["leader_id"] == leader or admin.elect(PREFERRED, topic) == 0,
+                       "an election")
         append(self.cluster, topic)
         log_dirs.move(self.broker.port, (topic, 0), self.first)
         with Client(self.broker.port) as client:
