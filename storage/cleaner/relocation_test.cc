@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include <cstdint>
 #include <map>
 
 #include "protocol/testing/document_example.h"
@@ -73,6 +74,62 @@ TEST_P(Relocation, ByAgeKeepsEpochsTimesAndRetention) {
     world.clean();
     expect_contents(1, world.appended_from(1, start));
     EXPECT_EQ(world.fetch(1, Offset{start - 1}).error(), make_error_code(StorageErrc::offset_out_of_range));
+  }
+}
+
+class RelocatedEpochs : public CleanedStoreTest {
+ protected:
+  /// Offsets 0 and 1 of the topic are then relocated, and later records are not.
+  void create_relocated(int topic, int epoch) {
+    world.create(topic, {{.relocate_after_ms = 0}});
+    append_in_epoch(topic, epoch, 2);
+    world.clean();
+    ASSERT_EQ(world.store->table().entry(world.id(topic)).boundary.value, 2);
+  }
+  void append_in_epoch(int topic, int epoch, int batches) {
+    ASSERT_TRUE(world.store->start_epoch(world.id(topic), LeaderEpoch{epoch}).has_value());
+    fill(topic, batches, 10);
+  }
+  /// Each epoch and its first offset.
+  std::map<int, std::int64_t> starts(int topic) const {
+    std::map<int, std::int64_t> found;
+    for (const EpochStart& each : world.view(topic).epochs) found[each.epoch.value] = each.start.value;
+    return found;
+  }
+};
+INSTANTIATE_TEST_SUITE_P(Layouts, RelocatedEpochs, testing::Values(Layout::kCommitLog), layout_test_name);
+
+TEST_P(RelocatedEpochs, AreNotCopiedForEachView) {
+  create_relocated(1, 1);
+  create_relocated(2, 2);
+  const auto first = world.view(1).epochs;
+  EXPECT_NE(world.view(2).epochs.data(), first.data()) << "each partition keeps its own";
+  ASSERT_EQ(first.size(), 1U);
+
+  // A change to the kept copy would be undone if the next view merged the epochs again.
+  world.store->table().find(world.id(1))->merged.epochs.front().epoch = LeaderEpoch{0};
+  EXPECT_EQ(world.view(1).epochs.front().epoch, LeaderEpoch{0});
+}
+
+TEST_P(RelocatedEpochs, FollowElectionsTruncationsAndTrims) {
+  using Starts = std::map<int, std::int64_t>;
+  create_relocated(1, 1);
+  append_in_epoch(1, 2, 2);
+  append_in_epoch(1, 3, 2);
+  append_in_epoch(1, 9, 2);
+  EXPECT_EQ(starts(1), (Starts{{1, 0}, {2, 2}, {3, 4}, {9, 6}}));
+
+  // The wrapped store returns to as many epochs, with the same first and last.
+  ASSERT_TRUE(world.store->truncate(world.id(1), Offset{4}, LeaderEpoch{5}).has_value());
+  fill(1, 2, 10);
+  append_in_epoch(1, 9, 2);
+  EXPECT_EQ(starts(1), (Starts{{1, 0}, {2, 2}, {5, 4}, {9, 6}}));
+
+  for (const auto& [start, expected] :
+       std::map<int, Starts>{{1, {{1, 1}, {2, 2}, {5, 4}, {9, 6}}}, {5, {{5, 5}, {9, 6}}}, {7, {{9, 7}}}}) {
+    ASSERT_TRUE(world.store->trim(world.id(1), Offset{start}).has_value());
+    world.settle();
+    EXPECT_EQ(starts(1), expected) << start;
   }
 }
 

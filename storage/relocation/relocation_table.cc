@@ -35,6 +35,25 @@ void trim_viewed_epochs(std::vector<EpochStart>& epochs, Offset start) {
   epochs.front().start = start;
 }
 
+std::span<const EpochStart> merged_epochs(const RelocationTable::Tracked& tracked, std::span<const EpochStart> inner) {
+  RelocationTable::MergedEpochs::Source source{.inner_start = tracked.inner_start, .count = inner.size()};
+  if (!inner.empty()) {
+    source.first = inner.front();
+    source.last = inner.back();
+  }
+  std::vector<EpochStart>& epochs = tracked.merged.epochs;
+  if (std::exchange(tracked.merged.source, source) == source) return epochs;
+
+  const RelocationEntry& recorded = *tracked.entry;
+  epochs.clear();
+  for (const EpochStart& epoch : recorded.epochs)
+    if (epoch.start < recorded.boundary) epochs.push_back(epoch);
+  for (const EpochStart& epoch : inner)
+    if (epochs.empty() || epoch.epoch > epochs.back().epoch) epochs.push_back(epoch);
+  if (tracked.inner_start < recorded.start) trim_viewed_epochs(epochs, recorded.start);
+  return epochs;
+}
+
 }  // namespace
 
 const RelocationTable::Tracked* RelocationTable::find(PartitionId partition) const {
@@ -45,6 +64,7 @@ const RelocationTable::Tracked* RelocationTable::find(PartitionId partition) con
 RelocationTable::Tracked& RelocationTable::modify(PartitionId partition) {
   const auto [place, is_new] = tracked_.try_emplace(partition);
   if (is_new) place->second.inner_cut.offset = place->second.inner_start = inner_.view(partition).start;
+  place->second.merged.source.reset();
   return place->second;
 }
 
@@ -66,13 +86,7 @@ PartitionView RelocationTable::view(PartitionId partition) const {
   result.size_bytes += tracked->segment_bytes;
   if (!recorded.segments.empty() && recorded.segments.front().info.base < recorded.start)
     result.size_bytes -= tracked->segments_cut.dead_bytes.value_or(0);
-  viewed_epochs_.clear();
-  for (const EpochStart& epoch : recorded.epochs)
-    if (epoch.start < recorded.boundary) viewed_epochs_.push_back(epoch);
-  for (const EpochStart& epoch : result.epochs)
-    if (viewed_epochs_.empty() || epoch.epoch > viewed_epochs_.back().epoch) viewed_epochs_.push_back(epoch);
-  if (tracked->inner_start < recorded.start) trim_viewed_epochs(viewed_epochs_, recorded.start);
-  result.epochs = viewed_epochs_;
+  result.epochs = merged_epochs(*tracked, result.epochs);
   return result;
 }
 

@@ -1,10 +1,12 @@
 #pragma once
 
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <memory>
 #include <optional>
+#include <span>
 #include <unordered_map>
 #include <vector>
 
@@ -20,6 +22,21 @@ namespace braid::storage {
 /// every record in at least one of the two places. Used on the lane, except where noted.
 class RelocationTable {
  public:
+  /// The epochs of a partition's catalog entry, followed by those of the wrapped store. Every request takes views, so
+  /// they are merged again only after a change.
+  struct MergedEpochs {
+    /// Identifies the wrapped store's epochs between two truncations, when only their ends can change.
+    struct Source {
+      Offset inner_start;
+      std::size_t count = 0;
+      EpochStart first = {};
+      EpochStart last = {};
+      bool operator==(const Source&) const = default;
+    };
+    std::optional<Source> source;  // empty after any other change to the partition's Tracked
+    std::vector<EpochStart> epochs;
+  };
+
   /// Exists for the partitions that have been trimmed or have a catalog entry.
   struct Tracked {
     std::shared_ptr<const RelocationEntry> entry;  // shared with read plans
@@ -29,6 +46,7 @@ class RelocationTable {
     Cut inner_cut;       // and in the wrapped store
     Offset inner_start;  // below inner_cut while a trim is deferred or postponed
     std::uint32_t truncations = 0;
+    mutable MergedEpochs merged;  // backs the result of view()
 
     /// True while the entry, not the wrapped store, holds the log start.
     bool owns_start() const { return entry != nullptr && entry->boundary >= inner_start; }
@@ -90,7 +108,6 @@ class RelocationTable {
   StoreChanges& changes_;
   std::unordered_map<PartitionId, Tracked> tracked_;
   std::deque<DeferredTrim> deferred_trims_;
-  mutable std::vector<EpochStart> viewed_epochs_;  // backs the result of view()
   std::atomic<std::uint64_t> version_{0};
   std::atomic<std::uint64_t> segment_truncations_{0};
 };

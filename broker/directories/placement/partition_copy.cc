@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <span>
-#include <vector>
 
 #include "broker/directories/limits.h"
 #include "broker/indexing/queue_format_service.h"
@@ -155,9 +154,6 @@ Result<void> PartitionCopy::advance_to(std::span<const storage::EpochStart> epoc
 }
 
 Result<void> PartitionCopy::append_read(const Partition& original) {
-  // The view of a relocated partition copies its epochs, and the next view overwrites them.
-  const auto viewed = original.view().epochs;
-  const std::vector<storage::EpochStart> original_epochs(viewed.begin(), viewed.end());
   for (const protocol::ByteView bytes : read_.batches) {
     const protocol::RecordBatch header(bytes);
     const Offset base{header.base_offset()};
@@ -166,7 +162,7 @@ Result<void> PartitionCopy::append_read(const Partition& original) {
     TRY_DO(create(original, std::min(base, next_)));
     storage::Batch batch = copied_batch(original, bytes, storage::LeaderEpoch{header.partition_leader_epoch()},
                                         registry_.lane().clock().wall_now());
-    TRY_DO(advance_to(original_epochs, base, batch));
+    TRY_DO(advance_to(original.view().epochs, base, batch));
     if (const auto epochs = target_.log().view(*copy_).epochs; !epochs.empty())
       batch.epoch = std::max(batch.epoch, epochs.back().epoch);
     TRY(const storage::Appended appended, target_.log().append_at(*copy_, base, batch, kCopyPurpose));
