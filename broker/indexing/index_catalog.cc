@@ -39,9 +39,8 @@ bool is_truncated(const Partition& partition, const IndexedPartition& state) {
     // A follower's leader epoch says nothing about its records. The epoch of the last indexed one identifies them.
     const Offset indexed_end = state.ends().end;
     if (indexed_end <= view.start) return false;
-    const auto known = std::ranges::find(view.epochs, state.epoch, &storage::EpochStart::epoch);
-    return known == view.epochs.end() || indexed_end > view.end ||
-           epoch_at(view, Offset{indexed_end.value - 1}) > state.epoch;
+    const bool is_known = std::ranges::binary_search(view.epochs, state.epoch, {}, &storage::EpochStart::epoch);
+    return !is_known || indexed_end > view.end || epoch_at(view, Offset{indexed_end.value - 1}) > state.epoch;
   }
   const EpochEnd end = find_epoch_end(view, partition.leader_epoch().value, state.epoch.value);
   return end.end_offset < state.ends().end.value;

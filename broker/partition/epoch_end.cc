@@ -12,8 +12,7 @@ constexpr std::int32_t kNoEpoch = -1;
 EpochEnd find_epoch_end(const storage::PartitionView& view, std::int32_t current, std::int32_t asked) {
   if (asked == kNoEpoch || asked > current) return {};
   if (asked == current) return {current, view.end.value};
-  const auto next =
-      std::ranges::find_if(view.epochs, [&](const storage::EpochStart& each) { return each.epoch.value > asked; });
+  const auto next = std::ranges::upper_bound(view.epochs, storage::LeaderEpoch{asked}, {}, &storage::EpochStart::epoch);
   const std::int64_t end = next != view.epochs.end() ? next->start.value : view.end.value;
   if (next == view.epochs.begin()) return {asked, std::max(end, view.start.value)};
   return {std::prev(next)->epoch.value, end};
