@@ -106,8 +106,7 @@ class DueFiles {
     PlannerMemory& memory = plan_.memory;
     const LogPosition active = state_.files.back().file.position;
     const std::int64_t remaining_pause_ms = memory.rewritten_at_ms + pause_ms_ - state_.uptime_ms;
-    if (remaining_pause_ms > 0 && memory.rewritten_into == active) return;
-    if (remaining_pause_ms > 0 && state_.appended.all < memory.next_rewrite_bytes)
+    if (remaining_pause_ms > 0 && (memory.rewritten_into == active || state_.appended.all < memory.next_rewrite_bytes))
       return plan_again_at(state_.now_ms + remaining_pause_ms);
     memory.rewritten_into = active;
     memory.rewritten_at_ms = state_.uptime_ms;

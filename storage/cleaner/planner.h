@@ -51,6 +51,14 @@ struct PlannerMemory {
   std::int64_t rewritten_at_ms = 0;
   std::int64_t next_rewrite_bytes = 0;  // from this AppendedBytes::all on, a new file ends the pause after a rewrite
 
+  /// The rewrites of the internal topics that have not freed the oldest file that only they keep.
+  struct SpaceRewrites {
+    LogPosition file;
+    int count = 0;
+    std::int64_t at_ms = 0;  // uptime, of the latest
+  };
+  SpaceRewrites space_rewrites;
+
   Verdicts space_verdicts;
   Verdicts erasure_verdicts;
   std::uint64_t verdict_premises = 0;  // a hash of the disk level and the topics' settings

@@ -425,6 +425,64 @@ TEST(Planner, RewritesTheInternalTopicsForEachNewFileOnlyIfOtherRecordsFilledIt)
   }
 }
 
+/// A file that only internal records keep, and the active file.
+std::vector<FileUse> internally_pinned_file(std::int64_t number, std::int64_t internal_bytes) {
+  std::vector<FileUse> files(2);
+  files[0].file.position = LogPosition{number * kFileBytes};
+  files[0].file.bytes = kFileBytes;
+  files[0].internal_bytes = internal_bytes;
+  files[1].file.position = LogPosition{(number + 1) * kFileBytes};
+  files[1].file.active = true;
+  return files;
+}
+
+TEST(Planner, PausesTheRewritesThatDoNotFreeTheirFileUnlessRecordsAreRefused) {
+  const auto rewrites_in_100_seconds = [](bool is_freed, bool refuses) {
+    Plan plan;
+    int rewrites = 0;
+    for (std::int64_t second = 0; second < 100; ++second) {
+      const std::vector<FileUse> files = internally_pinned_file(is_freed ? second / 3 : 0, kMiB);
+      const std::map<LogPosition, std::int64_t> deadlines;
+      const Survey survey;
+      plan = plan_cleaning({.survey = survey,
+                            .deadlines = deadlines,
+                            .files = files,
+                            .has_refused = refuses,
+                            .now_ms = 1000 * second,
+                            .uptime_ms = 1000 * second},
+                           plan.memory);
+      rewrites += plan.rewrites_internal_topics ? 1 : 0;
+    }
+    return rewrites;
+  };
+  EXPECT_EQ(rewrites_in_100_seconds(false, false), 8 + 3);
+  EXPECT_EQ(rewrites_in_100_seconds(true, false), 100);
+  EXPECT_EQ(rewrites_in_100_seconds(false, true), 100);
+}
+
+TEST(Planner, PlansTheSecondRewriteOfAnOverdueFileForTheEndOfThePause) {
+  constexpr std::int64_t kNowMs = 1'700'000'000'000;
+  constexpr std::int64_t kPauseMs = 20'000;
+  const std::vector<FileUse> files = internally_pinned_file(0, kFileBytes);
+  const std::map<LogPosition, std::int64_t> deadlines{{files[0].file.position, kNowMs - 60'000}};
+  const Survey survey;
+  const auto plan_after = [&](std::int64_t elapsed_ms, const PlannerMemory& memory) {
+    return plan_cleaning({.survey = survey,
+                          .deadlines = deadlines,
+                          .files = files,
+                          .now_ms = kNowMs + elapsed_ms,
+                          .uptime_ms = kPauseMs + elapsed_ms,
+                          .retention_interval_ms = 2 * kPauseMs},
+                         memory);
+  };
+  const Plan first = plan_after(0, {});
+  ASSERT_TRUE(first.rewrites_internal_topics);
+  const Plan second = plan_after(1000, first.memory);
+  EXPECT_FALSE(second.rewrites_internal_topics);
+  EXPECT_EQ(second.next_plan_ms, kNowMs + kPauseMs);
+  EXPECT_TRUE(plan_after(kPauseMs, second.memory).rewrites_internal_topics);
+}
+
 }  // namespace planner_test
 }  // namespace
 }  // namespace braid::storage

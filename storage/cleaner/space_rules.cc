@@ -26,6 +26,10 @@ constexpr std::int64_t kDiskBytesPerFreeByteWithHeaders = 10;
 constexpr std::int64_t kSplitSlackBytes = std::int64_t{1} << 20;
 /// A file that was rolled by time on a quiet broker may consist mostly of its superblock and padding.
 constexpr std::int64_t kSparseFileDeadBytesMin = std::int64_t{32} << 10;
+/// Freeing a file takes two rewrites and their replication. If it outlasts this many, something else keeps it, such as
+/// a partition that is moving to another directory, and further rewrites are this far apart.
+constexpr int kSpaceRewritesBeforePause = 8;
+constexpr std::int64_t kSpaceRewritePauseMs = 30'000;
 
 /// A file ends where the next entry did not fit. That gap is no reason to rewrite a disk where nothing was deleted.
 std::int64_t live_bytes_max_when_full(const FileUse& use) {
@@ -65,10 +69,14 @@ class SparseFiles {
   Boundaries choose() && {
     std::int64_t internal_bytes = 0;
     std::int64_t internally_pinned_bytes = 0;
+    std::optional<LogPosition> oldest_pinned;
     for (const FileUse& use : state_.files) {
       internal_bytes += use.internal_bytes;
       if (!is_sparse(use)) continue;
-      if (use.user_bytes == 0 && use.internal_bytes > 0) internally_pinned_bytes += use.file.bytes;
+      if (use.user_bytes == 0 && use.internal_bytes > 0) {
+        internally_pinned_bytes += use.file.bytes;
+        if (!oldest_pinned) oldest_pinned = use.file.position;
+      }
       if (use.user_bytes > 0 && planned_bytes_ <= kRelocatedBytesPerRound) consider(use);
     }
     for (const FileUse* const use : costly_) request_file(*use, plan_);
@@ -77,7 +85,7 @@ class SparseFiles {
                           needed_bytes(planned_bytes_, planned_) + kRelocationSlackBytes > state_.disk.available_bytes;
     plan_.memory.split_file = split_file_;
     if (planned_.empty() && split_file_) plan_part_of_file();
-    if (internal_bytes < paying_bytes(internally_pinned_bytes)) plan_.rewrites_internal_topics = true;
+    if (oldest_pinned && internal_bytes < paying_bytes(internally_pinned_bytes)) rewrite_to_free(*oldest_pinned);
     if (state_.files.back().file.active && should_roll(state_.files.back())) plan_.rolls = true;
     plan_.memory.space_verdicts = std::move(verdicts_);
     return std::move(planned_);
@@ -85,6 +93,19 @@ class SparseFiles {
 
  private:
   bool is_eager() const { return state_.disk.eager; }
+
+  void rewrite_to_free(LogPosition file) {
+    PlannerMemory::SpaceRewrites& rewrites = plan_.memory.space_rewrites;
+    if (rewrites.file != file) rewrites = {.file = file};
+    const std::int64_t remaining_pause_ms = rewrites.at_ms + kSpaceRewritePauseMs - state_.uptime_ms;
+    if (rewrites.count == kSpaceRewritesBeforePause && remaining_pause_ms > 0 && !plan_.memory.refused_at_ms) {
+      plan_.next_plan_ms = std::min(plan_.next_plan_ms, state_.now_ms + remaining_pause_ms);
+      return;
+    }
+    rewrites.count = std::min(rewrites.count + 1, kSpaceRewritesBeforePause);
+    rewrites.at_ms = state_.uptime_ms;
+    plan_.rewrites_internal_topics = true;
+  }
 
   /// A partition's first segment also takes a directory, and blocks for both indexes.
   std::int64_t needed_bytes(std::int64_t moved_bytes, const Boundaries& moved) const {
