@@ -111,7 +111,7 @@ void ProducerKeeper::expire(Partition& partition, WallTime now) const {
 void ProducerKeeper::turn(WallTime now) {
   std::size_t bytes = 0;
   while (!due_.empty() && bytes < kKeptBytesPerTurn) bytes += 1 + keep(due_.front(), now);
-  kept_bytes_ = std::max(kept_bytes_, bytes);
+  kept_bytes_ += bytes;
 }
 
 void ProducerKeeper::keep_all(WallTime now) {

@@ -61,7 +61,7 @@ class ProducerKeeper {
   Unkept changed_;  // since the store kept what they know
   Unkept due_;
   std::size_t appended_bytes_ = 0;
-  std::size_t kept_bytes_ = 0;  // the most that one turn has saved in this round
+  std::size_t kept_bytes_ = 0;  // saved in this round
   bool expects_truncation_ = false;
 };
 

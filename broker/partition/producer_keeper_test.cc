@@ -5,6 +5,8 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cstddef>
+#include <cstdint>
 #include <limits>
 #include <string>
 
@@ -175,6 +177,34 @@ TEST_F(ProducerKeeperTest, KeepsWithoutAStopWhenMuchWasAppended) {
   }
   EXPECT_GE(sent, 30);
   EXPECT_LT(sent, 35) << "16 MiB";
+}
+
+TEST_F(ProducerKeeperTest, SavesLessOftenWhenTheStatesOfAllPartitionsTogetherAreLarge) {
+  constexpr std::int32_t kPartitions = 8;
+  TestNode node({}, &store_);
+  const protocol::Uuid topic = create_topic(node, "t", kPartitions);
+  const auto partition = [&](std::int32_t index) { return node.node().registry.find(topic, index); };
+  for (std::int32_t index = 0; index < kPartitions; ++index) {
+    ASSERT_EQ(produce(node, batch_of(1, 0), {.partition = index}).base_offset, 0);
+    for (std::int64_t id = 2; id < 20'000; ++id) {
+      const ProducerBatch batch{protocol::ProducerId{id}, 0, 0, 0};
+      partition(index)->producers().stored(batch, {}, {}, node.node().clock.wall_now());
+    }
+  }
+  const protocol::Bytes large = batch_of_values({std::string(std::size_t{512} << 10, 'x')});
+  const auto append_until_saved = [&] {
+    const storage::Offset before = partition(0)->view().kept_as_of;
+    std::size_t bytes = 0;
+    for (; partition(0)->view().kept_as_of == before && bytes < (std::size_t{64} << 20); bytes += large.size())
+      EXPECT_EQ(produce(node, large).error, ErrorCode::kNone);
+    return bytes;
+  };
+  append_until_saved();
+  const std::size_t interval_bytes = append_until_saved();
+  const std::size_t saved_bytes = kPartitions * partition(kPartitions - 1)->view().kept_state.size();
+  ASSERT_GT(saved_bytes, std::size_t{6} << 20);
+  EXPECT_GT(interval_bytes, 3 * saved_bytes);
+  EXPECT_LT(interval_bytes, 5 * saved_bytes);
 }
 
 TEST_F(ProducerKeeperTest, ForgetsProducersThatWereSilentTooLong) {
