@@ -21,6 +21,10 @@ PATIENT_MS = 600_000
 ABANDONED_IDS = 1000  # the soak erases files twice a second, and each time the brokers rewrite the state of every id
 
 
+def await_end(session: Session, name: str) -> None:
+    eventually(lambda: session.describe(name)["transaction_state"].startswith(("Empty", "Complete")), f"the end of {name}")
+
+
 class Workload:
     """The clients run while the `with` block does. They pause by waiting for the event `stop`."""
 
@@ -135,9 +139,11 @@ class Workload:
 
     def _abandon(self, session, chance):
         """Leaves transactions to their timeout, which races with their writes."""
-        numbers = itertools.cycle(range(ABANDONED_IDS))
+        counts = itertools.count()
         while not self._stop.wait(0.5):
-            number = next(numbers)
+            uses, number = divmod(next(counts), ABANDONED_IDS)
+            if uses > 0:  # a new producer would abort a transaction that its coordinator has failed to time out
+                await_end(session, f"abandoned-{number}")
             transaction = self._begin(f"abandoned-{number}", (0, 0), 1 + number % 2)
             try:
                 self._write(Producer(session, transaction.transactional_id, transaction.version, chance.choice((1, 100))), chance, transaction)
@@ -181,7 +187,7 @@ class Workload:
         for name in ("writer-1", "writer-2", "copier", "librdkafka"):
             Producer(session, name)
         for name in {each.transactional_id for each in self.history.transactions}:
-            eventually(lambda of=name: session.describe(of)["transaction_state"].startswith(("Empty", "Complete")), f"the end of {name}")
+            await_end(session, name)
         for partition in ALL:
             self.history.stable_offsets[partition].append(session.offset_at(*partition))
             self.history.logs[partition] = session.batches(*partition)
