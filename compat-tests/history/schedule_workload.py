@@ -19,7 +19,7 @@ SOURCE, TARGET, TRANSACTIONAL_ID = "later", "due", "scheduling"
 PLAIN_PARTITIONS, PARTITIONS = 2, 3  # the last one has the transactions, which would hold tombstones back
 DELAY_MS_MAX = 2000
 SETTLED_MS = 1000  # a record or tombstone that was acknowledged this long before a due time counts as waiting by then
-OUTSTANDING_MAX = 200
+BURST_MAX = 100  # a writer makes up for this many of the records that it could not send during a fault
 OFFSET_RESET = -140  # librdkafka's error after which a partition is no longer fetched
 
 
@@ -93,12 +93,16 @@ class ScheduleWorkload:
         self._stop_producing, self._stop_consuming = threading.Event(), threading.Event()
         self._session.create(TARGET, PARTITIONS, {"retention.ms": -1}, len(ports))
         self._session.create(SOURCE, PARTITIONS, {"schedule.target": TARGET, "retention.ms": 1, "segment.ms": 500}, len(ports))
-        self._pool = concurrent.futures.ThreadPoolExecutor(3)
-        self._tasks = [self._pool.submit(job) for job in (self._write, self._write_transactions, self._read)]
+        self._pool = concurrent.futures.ThreadPoolExecutor(PARTITIONS + 1)
+        self._writers = [*(self._pool.submit(self._write, index) for index in range(PLAIN_PARTITIONS)), self._pool.submit(self._write_transactions)]
+        self._reader = self._pool.submit(self._read)
 
     def _producer(self, config: dict[str, object] | None = None) -> confluent_kafka.Producer:
-        """Before 2.3, librdkafka can fail fatally if it pipelines requests during a failover."""
-        return confluent_kafka.Producer({**self._config, "enable.idempotence": True, "max.in.flight": 1, "retry.backoff.ms": 20, **(config or {})})
+        """Sends only in flush(), so a partition has one batch outstanding.
+
+        Before 2.3, librdkafka can fail fatally if it has two during a failover. max.in.flight does not prevent that, because it counts by connection.
+        """
+        return confluent_kafka.Producer({**self._config, "enable.idempotence": True, "linger.ms": 200_000, "retry.backoff.ms": 20, **(config or {})})
 
     def _schedule(self, producer: confluent_kafka.Producer, partition: int, delay_ms: int, outcome: str = "stored") -> str:
         def acknowledged(error: object, message: confluent_kafka.Message) -> None:
@@ -120,15 +124,16 @@ class ScheduleWorkload:
         sent.has_tombstone = True
         producer.produce(SOURCE, None, name, sent.partition, on_delivery=acknowledged)
 
-    def _write(self) -> None:
-        chance, producer = random.Random(self._seed), self._producer()
+    def _write(self, partition: int) -> None:
+        chance, producer, sent = random.Random(f"{self._seed}/{partition}"), self._producer(), time.monotonic()
         while not self._stop_producing.wait(self._produce_seconds):
-            for partition in range(PLAIN_PARTITIONS if len(producer) < OUTSTANDING_MAX else 0):
+            previous, sent = sent, time.monotonic()
+            for _ in range(min(round((sent - previous) / self._produce_seconds), BURST_MAX)):
                 self._schedule(producer, partition, chance.choice((chance.randint(-100, 200), chance.randint(0, DELAY_MS_MAX))))
                 if chance.random() < 0.1:
                     self._cancel(producer, self._schedule(producer, partition, chance.choice((20, DELAY_MS_MAX))))
-            producer.poll(0)
-        assert producer.flush(PATIENCE_SECONDS) == 0, "the last records were not acknowledged"
+            while producer.flush(PATIENCE_SECONDS) > 0:
+                assert not self._stop_producing.is_set(), "the last records were not acknowledged"
 
     def _write_transactions(self) -> None:
         chance = random.Random(self._seed + 1)
@@ -161,7 +166,7 @@ class ScheduleWorkload:
                     self._positions[message.partition()] = message.offset() + 1
 
     def _raise_failures(self) -> bool:
-        for task in filter(concurrent.futures.Future.done, self._tasks):
+        for task in filter(concurrent.futures.Future.done, (*self._writers, self._reader)):
             task.result()
         return True
 
@@ -176,7 +181,7 @@ class ScheduleWorkload:
     def finish(self) -> list[str]:
         """Waits for a last record in each partition that is due after all others, and returns the violations."""
         self._stop_producing.set()
-        for task in self._tasks[:2]:
+        for task in self._writers:
             task.result()
         Producer(self._session, TRANSACTIONAL_ID)  # ends an open transaction
         producer = self._producer()
@@ -195,7 +200,7 @@ class ScheduleWorkload:
             raise AssertionError(f"{failure}: {sent}; the target ends at {ends}, the consumer is at {self._positions}, "
                                  f"and its last error is {self._consumer_error}") from None
         self._stop_consuming.set()
-        self._tasks[2].result()
+        self._reader.result()
         violations = list(findings(self._scheduled, self._arrivals))
         for partition in range(PARTITIONS):
             if self._session.values(TARGET, partition, committed=False) != [each.value for each in self._arrivals if each.partition == partition]:
