@@ -151,25 +151,35 @@ class Limits(unittest.TestCase):
             os.posix_fadvise(copy.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
         return str(path)
 
+    def warm_up(self, broker):
+        for _ in range(20):
+            self.enterContext(Client(broker.port)).exchange(api_versions(3))
+
     def test_an_idle_connection_costs_little_memory(self):
         count = 50 if SANITIZED else 500
         with mock.patch("harness.broker.PROGRAM", self.uncached_program()), Broker() as broker:
-            warm = [Client(broker.port) for _ in range(20)]
-            for client in warm:
-                client.exchange(api_versions(3))
-            before, allocated = broker.resident_bytes(), broker.resident_bytes("RssAnon")
-            clients = [Client(broker.port) for _ in range(count)]
-            self.addCleanup(lambda: [client.close() for client in warm + clients])
+            self.warm_up(broker)
+            before = broker.resident_bytes()
+            clients = [self.enterContext(Client(broker.port)) for _ in range(count)]
             for client in clients:
                 client.exchange(api_versions(3))
             each = (broker.resident_bytes() - before) / count
-            print(f"\nan idle connection: {each:.0f} bytes; ready after {broker.ready_after_seconds * 1000:.0f} ms; "
-                  f"empty: {before / MIB:.1f} MiB, of which {allocated / MIB:.1f} are allocated", flush=True)
+            print(f"\nan idle connection: {each:.0f} bytes; ready after {broker.ready_after_seconds * 1000:.0f} ms", flush=True)
             if not SANITIZED:
                 self.assertLess(each, 4096)
-            if not SANITIZED and not COVERAGE:
-                self.assertLess(allocated, 6 * MIB)
-                self.assertLess(before, 20 * MIB)  # mostly mapped code
+
+    def test_an_empty_broker_needs_little_memory(self):
+        """Most of it is mapped code. Address randomization decides which unused pages are mapped too, by 0.3 MiB, so the smallest of five starts counts."""
+        if SANITIZED or COVERAGE:
+            self.skipTest("instrumented code is larger")
+        sizes = []
+        for _ in range(5):
+            with mock.patch("harness.broker.PROGRAM", self.uncached_program()), Broker() as broker:
+                self.warm_up(broker)
+                sizes.append(broker.resident_bytes())
+                self.assertLess(broker.resident_bytes("RssAnon"), 6 * MIB)
+        print(f"\nan empty broker: {min(sizes) / MIB:.2f} to {max(sizes) / MIB:.2f} MiB", flush=True)
+        self.assertLess(min(sizes), 20 * MIB)
 
 
 class Logging(unittest.TestCase):
