@@ -192,7 +192,7 @@ def bomb(size):
 
 class SlowReaders(unittest.TestCase):
     def test_answers_that_nobody_takes_are_bounded_and_hold_up_no_other(self):
-        count = 8 if SANITIZED else 60
+        count = 60
         overrides = {"fetch.memory.bytes": str(16 * MIB), "flush.mode": "async", "socket.send.buffer.bytes": "16384"}
         with Broker(overrides, arguments=("--log-level", "debug")) as broker, Client(broker.port) as client:
             create_topic(broker.port, "t", partitions=1)
