@@ -127,21 +127,25 @@ class Gaps(unittest.TestCase):
         self.write(plain("k", "b"), plain("k", "a"))
         self.expect(6)
 
+
+class LagMonitor(unittest.TestCase):
+    """It has its own broker, because erasing what the other tests delete would cut the history of __consumer_offsets short."""
+
     @unittest.skipIf(NAME == "kafka_go", "its Client leaves internal topics out of its metadata")
     def test_a_lag_monitor_that_starts_behind_follows_every_commit(self):
         behind, total = 38, 1000
-        self.create({})
-        with GroupClient(self.leader.port) as finder:
-            finder.find_coordinator("busy")
-        port = self.brokers[calls.leadership(self.leader.port, "__consumer_offsets").leader].port
+        port = self.enterContext(Cluster(1, SETTINGS)).brokers[OLD].port
+        client = self.enterContext(ClientProgram(NAME, port))
+        self.assertEqual(Admin(port).create("t", on=[[OLD]]), 0)
         with GroupClient(port) as group, ThreadPoolExecutor() as pool:
-            group.commit("busy", self.topic, {0: 0})
+            group.find_coordinator("busy")
+            group.commit("busy", "t", {0: 0})
             first = calls.list_offset(port, "__consumer_offsets")[1]
             for offset in range(behind):
-                group.commit("busy", self.topic, {0: offset})
-            reading = pool.submit(self.client.read, "__consumer_offsets", total, offset=first)
+                group.commit("busy", "t", {0: offset})
+            reading = pool.submit(client.read, "__consumer_offsets", total, offset=first)
             for offset in range(behind, total):
-                group.commit("busy", self.topic, {0: offset})
+                group.commit("busy", "t", {0: offset})
             self.assertEqual([record.offset for record in reading.result()], list(range(first, first + total)))
 
 
