@@ -101,7 +101,7 @@ void ProducerKeeper::keep_below(Partition& partition, Offset end) {
 void ProducerKeeper::prune(Partition& partition, Offset below, WallTime now) {
   if (!partition.producers().prune({now.milliseconds - expiration_ms_}, below)) return;
   partition.UnkeptHook::unlink();
-  due_.push_back(partition);  // the store's copy shrinks too
+  pruned_.push_back(partition);  // the store's copy shrinks too
 }
 
 void ProducerKeeper::expire(Partition& partition, WallTime now) const {
@@ -110,11 +110,14 @@ void ProducerKeeper::expire(Partition& partition, WallTime now) const {
 
 void ProducerKeeper::turn(WallTime now) {
   std::size_t bytes = 0;
+  while (!pruned_.empty() && bytes < kKeptBytesPerTurn) bytes += 1 + keep(pruned_.front(), now);
+  const std::size_t pruned_bytes = bytes;
   while (!due_.empty() && bytes < kKeptBytesPerTurn) bytes += 1 + keep(due_.front(), now);
-  kept_bytes_ += bytes;
+  kept_bytes_ += bytes - pruned_bytes;
 }
 
 void ProducerKeeper::keep_all(WallTime now) {
+  due_.splice(due_.end(), pruned_);
   due_.splice(due_.end(), changed_);
   while (!due_.empty()) keep(due_.front(), now);
 }

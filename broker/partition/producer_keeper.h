@@ -59,7 +59,8 @@ class ProducerKeeper {
   storage::LogStore& store_;
   std::int64_t expiration_ms_;
   Unkept changed_;  // since the store kept what they know
-  Unkept due_;
+  Unkept due_;      // in this round
+  Unkept pruned_;   // saved outside the rounds, which they do not postpone
   std::size_t appended_bytes_ = 0;
   std::size_t kept_bytes_ = 0;  // saved in this round
   bool expects_truncation_ = false;

@@ -207,6 +207,24 @@ TEST_F(ProducerKeeperTest, SavesLessOftenWhenTheStatesOfAllPartitionsTogetherAre
   EXPECT_LT(interval_bytes, 5 * saved_bytes);
 }
 
+TEST_F(ProducerKeeperTest, PruningOnePartitionDoesNotPostponeSavingAnother) {
+  TestNode node({}, &store_);
+  const protocol::Uuid topic = create_topic(node, "t", 2);
+  const Partition& appended = *node.node().registry.find(topic, 0);
+  Partition& pruned = *node.node().registry.find(topic, 1);
+  const protocol::WallTime now = node.node().clock.wall_now();
+  for (std::int64_t id = 2; id < 20'000; ++id) pruned.producers().stored({protocol::ProducerId{id}, 0, 0, 0}, {}, {}, now);
+  const protocol::Bytes large = batch_of_values({std::string(std::size_t{512} << 10, 'x')});
+  int sent = 0;
+  for (; appended.view().kept_as_of == storage::Offset{} && sent < 100; ++sent) {
+    pruned.producers().stored({protocol::ProducerId{1}, 0, 0, 0}, {}, {}, protocol::WallTime{});  // already expired
+    pruned.store().producer_keeper().prune(pruned, storage::Offset{}, now);
+    ASSERT_EQ(produce(node, large).error, ErrorCode::kNone);
+  }
+  ASSERT_GT(pruned.view().kept_state.size(), large.size());
+  EXPECT_LT(sent, 35) << "16 MiB";
+}
+
 TEST_F(ProducerKeeperTest, ForgetsProducersThatWereSilentTooLong) {
   produce_and_stop();
   TestNode node({{"producer.id.expiration.ms", "1"}}, &store_);
