@@ -213,7 +213,8 @@ TEST_F(ProducerKeeperTest, PruningOnePartitionDoesNotPostponeSavingAnother) {
   const Partition& appended = *node.node().registry.find(topic, 0);
   Partition& pruned = *node.node().registry.find(topic, 1);
   const protocol::WallTime now = node.node().clock.wall_now();
-  for (std::int64_t id = 2; id < 20'000; ++id) pruned.producers().stored({protocol::ProducerId{id}, 0, 0, 0}, {}, {}, now);
+  for (std::int64_t id = 2; id < 20'000; ++id)
+    pruned.producers().stored({protocol::ProducerId{id}, 0, 0, 0}, {}, {}, now);
   const protocol::Bytes large = batch_of_values({std::string(std::size_t{512} << 10, 'x')});
   int sent = 0;
   for (; appended.view().kept_as_of == storage::Offset{} && sent < 100; ++sent) {
