@@ -133,7 +133,8 @@ class Site:
         file_mib, deadline = reused_file_mib(self.options), time.monotonic() + WAIT_SECONDS
         while time.monotonic() < deadline:
             if (before := log_end(self.target, file_mib)).written_mib_ahead < file_mib / 2:
-                driver.bench(self.target, "--no-verify --partitions 1", WAIT_SECONDS, f"{file_mib // 3}MiB")
+                # Just past the file's end. The broker closes a file early if much of it is deleted, and then takes a new one.
+                driver.bench(self.target, "--no-verify --partitions 1", WAIT_SECONDS, f"{math.ceil(before.mib_ahead) + 1}MiB")
                 continue
             production = self._produce(franz_go(), self.options.warm_up, self.options.seconds)
             if log_end(self.target, file_mib).file_start == before.file_start:
@@ -211,7 +212,8 @@ def reused_file_mib(options: argparse.Namespace) -> int:
 @dataclasses.dataclass
 class LogEnd:
     file_start: int  # the first position of the current log file
-    written_mib_ahead: float  # how much of that file, from the end of the log on, has been written before
+    mib_ahead: float  # from the end of the log to the end of that file
+    written_mib_ahead: float  # how much of that has been written before
 
 
 def log_end(braid: Deployment, file_mib: int) -> LogEnd:
@@ -219,6 +221,6 @@ def log_end(braid: Deployment, file_mib: int) -> LogEnd:
     offset = position % (file_mib * MIB)
     path = braid.data / f"shard-0/commitlog/{position - offset:020}"
     if not path.exists():  # The log ends exactly where its next file will begin.
-        return LogEnd(position, 0)
+        return LogEnd(position, file_mib, 0)
     with path.open("rb") as file:
-        return LogEnd(position - offset, (os.lseek(file.fileno(), offset, os.SEEK_HOLE) - offset) / MIB)
+        return LogEnd(position - offset, file_mib - offset / MIB, (os.lseek(file.fileno(), offset, os.SEEK_HOLE) - offset) / MIB)
