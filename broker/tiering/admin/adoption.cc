@@ -159,6 +159,7 @@ class Adoption {
     retention_commands_ = commands_to_keep_retention(saved, *image_);
     TRY(std::vector<LaterUploads> partitions, find_later_uploads(job_, *image_, saved.topics));
     for (LaterUploads& each : partitions) {
+      writers_.insert(each.continued_writers.begin(), each.continued_writers.end());
       if (each.relation == UploadRelation::kNone) {
         if (each.own.has_records() && !each.has_own_manifest) TRY_DO(note_lost_manifest(each));
         continue;

@@ -1,4 +1,5 @@
 // `braid remote adopt` on a node that runs on a backup of its data directory.
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -101,6 +102,39 @@ TEST_P(AdoptionOnBackup, ContinuesTheLaterUploadsAfterTheirWriterHasDeletedTheOl
   EXPECT_TRUE(mentions(adopt(), R"("adopted_writers":[],"uploads":[])"));
   tiered.restart();
   expect_history(31, 30);
+}
+
+TEST_P(AdoptionOnBackup, ARepetitionFindsNoConflictInWhatAnInterruptedCommandHasContinued) {
+  std::vector<WriterId> writers;
+  for (int count = 0; count < 2; ++count) {
+    tiered.restart();
+    upload_separately(2);
+    writers.push_back(tiered.remote().manifest.writer);
+  }
+  const std::vector<RemotePartition> continued{tiered.remote()};
+  for (const std::string& key : tiered.bucket().keys(""))
+    if (key.ends_with(".catalog")) tiered.bucket().erase(key);  // only the manifests name the writers
+  tiered.restart_on_backup();
+  ASSERT_TRUE(stops());
+  const TopicImage topic = *topic_of(tiered.node(), "t");
+  MetadataDecision records;
+  append_remote_records(topic.id, topic.settings->remote->generation, topic.settings->remote->started_ms, continued,
+                        records);
+  tiered.commit(records);
+
+  const RemoteResponse repetition = adopt();
+  ASSERT_TRUE(mentions(repetition, R"("uploads":[])"));
+  for (const WriterId writer : writers) EXPECT_TRUE(mentions(repetition, fmt::format("{:016x}", writer)));
+  tiered.append(1);
+  expect_history(17, 16);
+}
+
+TEST_P(AdoptionOnBackup, AnOlderUploadOfAnUnknownWriterIsAConflict) {
+  upload_separately(2);
+  MemoryObjectStore store(std::shared_ptr<MemoryBucket>(std::shared_ptr<void>(), &tiered.bucket()));
+  const Manifest head{.upload = {.sequence = tiered.remote().manifest.sequence - 1, .writer = 77}};
+  ASSERT_TRUE(store_manifest_of(store, tiered.folder(), 0, head, tiered.objects()).has_value());
+  EXPECT_TRUE(mentions(adopt(), R"("action":"conflict","reason":"this cluster has uploaded other records")"));
 }
 
 TEST_P(AdoptionOnBackup, AShorterRetentionThanTheLaterOneIsAConflict) {

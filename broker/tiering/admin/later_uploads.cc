@@ -66,6 +66,13 @@ bool is_later_manifest(const MetadataImage& image, const UploadId& manifest, con
   return !find_suspects({&manifest, 1}, uploads.own.manifest, writers).empty();
 }
 
+/// Only an adoption commits such a writer's manifest, and it was interrupted if the writer is still not adopted.
+bool is_from_unknown_writer(const MetadataImage& image, const UploadId& manifest) {
+  if (manifest.empty() || manifest.writer == kRestoreWriter) return false;
+  const RemoteWriter* const writer = image.tiering->writers.find(manifest.writer).get();
+  return writer == nullptr || (writer->trust == RemoteWriter::Trust::kForeign && writer->broker < 0);
+}
+
 enum class Descent : std::uint8_t { kDescends, kDiverges, kOwnRecordsExpired };
 
 /// Whether the later manifest has the last object that this cluster committed. Its writer deletes only manifests that
@@ -178,10 +185,16 @@ ObjectResult<> survey_later_objects(const RemoteJob& job, const MetadataImage& i
 
 ObjectResult<> survey_later_uploads(const RemoteJob& job, const MetadataImage& image, LaterUploads& uploads) {
   TRY(const std::vector<UploadId> manifests, list_manifests(job.store, uploads.folder));
+  const bool is_continued = is_from_unknown_writer(image, uploads.own.manifest);
+  if (is_continued) uploads.continued_writers.insert(uploads.own.manifest.writer);
   for (const UploadId& manifest : manifests) {
     uploads.sequence_max = std::max(uploads.sequence_max, manifest.sequence);
     uploads.has_own_manifest = uploads.has_own_manifest || manifest == uploads.own.manifest;
     if (!is_later_manifest(image, manifest, uploads)) continue;
+    if (is_continued && manifest.sequence <= uploads.own.manifest.sequence) {
+      uploads.continued_writers.insert(manifest.writer);
+      continue;
+    }
     if (uploads.writers.empty()) uploads.later.manifest = manifest;
     if (std::ranges::count(uploads.writers, manifest.writer) == 0) uploads.writers.push_back(manifest.writer);
   }
