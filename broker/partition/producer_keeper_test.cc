@@ -208,18 +208,19 @@ TEST_F(ProducerKeeperTest, SavesLessOftenWhenTheStatesOfAllPartitionsTogetherAre
 }
 
 TEST_F(ProducerKeeperTest, PruningOnePartitionDoesNotPostponeSavingAnother) {
-  TestNode node({}, &store_);
+  constexpr std::int64_t kExpirationMs = 3'600'000;
+  TestNode node({{"producer.id.expiration.ms", std::to_string(kExpirationMs)}}, &store_);
   const protocol::Uuid topic = create_topic(node, "t", 2);
   const Partition& appended = *node.node().registry.find(topic, 0);
   Partition& pruned = *node.node().registry.find(topic, 1);
-  const protocol::WallTime now = node.node().clock.wall_now();
-  for (std::int64_t id = 2; id < 20'000; ++id)
-    pruned.producers().stored({protocol::ProducerId{id}, 0, 0, 0}, {}, {}, now);
+  const std::int64_t now_ms = node.node().clock.wall_now().milliseconds;
+  for (std::int64_t id = 0; id < 20'000; ++id)
+    pruned.producers().stored({protocol::ProducerId{id}, 0, 0, 0}, {}, {}, {now_ms + id});
   const protocol::Bytes large = batch_of_values({std::string(std::size_t{512} << 10, 'x')});
   int sent = 0;
   for (; appended.view().kept_as_of == storage::Offset{} && sent < 100; ++sent) {
-    pruned.producers().stored({protocol::ProducerId{1}, 0, 0, 0}, {}, {}, protocol::WallTime{});  // already expired
-    pruned.store().producer_keeper().prune(pruned, storage::Offset{}, now);
+    // One more producer has expired each time.
+    pruned.store().producer_keeper().prune(pruned, storage::Offset{}, {now_ms + kExpirationMs + sent + 1});
     ASSERT_EQ(produce(node, large).error, ErrorCode::kNone);
   }
   ASSERT_GT(pruned.view().kept_state.size(), large.size());

@@ -129,10 +129,10 @@ TEST_P(AdoptionOnBackup, ARepetitionFindsNoConflictInWhatAnInterruptedCommandHas
   expect_history(17, 16);
 }
 
-TEST_P(AdoptionOnBackup, AnOlderUploadOfAnUnknownWriterIsAConflict) {
+TEST_P(AdoptionOnBackup, AnUnknownWritersManifestWithTheCommittedSequenceIsAConflict) {
   upload_separately(2);
   MemoryObjectStore store(std::shared_ptr<MemoryBucket>(std::shared_ptr<void>(), &tiered.bucket()));
-  const Manifest head{.upload = {.sequence = tiered.remote().manifest.sequence - 1, .writer = 77}};
+  const Manifest head{.upload = {.sequence = tiered.remote().manifest.sequence, .writer = 77}};
   ASSERT_TRUE(store_manifest_of(store, tiered.folder(), 0, head, tiered.objects()).has_value());
   EXPECT_TRUE(mentions(adopt(), R"("action":"conflict","reason":"this cluster has uploaded other records")"));
 }
