@@ -109,11 +109,14 @@ void ProducerKeeper::expire(Partition& partition, WallTime now) const {
 }
 
 void ProducerKeeper::turn(WallTime now) {
-  std::size_t bytes = 0;
-  while (!pruned_.empty() && bytes < kKeptBytesPerTurn) bytes += 1 + keep(pruned_.front(), now);
-  const std::size_t pruned_bytes = bytes;
-  while (!due_.empty() && bytes < kKeptBytesPerTurn) bytes += 1 + keep(due_.front(), now);
-  kept_bytes_ += bytes - pruned_bytes;
+  // Each list has its own limit, so that neither starves the other.
+  const auto keep_some = [&](Unkept& partitions) {
+    std::size_t bytes = 0;
+    while (!partitions.empty() && bytes < kKeptBytesPerTurn) bytes += 1 + keep(partitions.front(), now);
+    return bytes;
+  };
+  keep_some(pruned_);
+  kept_bytes_ += keep_some(due_);
 }
 
 void ProducerKeeper::keep_all(WallTime now) {
