@@ -196,6 +196,7 @@ class SingleRun(RandomRun):
         site = self.site
         if not self._survey():
             return False
+        site.await_deliveries()  # a second delivery after the rollback would conflict with the upload of the first
         if self.chance.random() < 0.5:
             self.clients.begin_transaction(self.chance.choice(site.topics))
         rules = {topic.name: topic.rule for topic in site.topics}

@@ -12,9 +12,10 @@ from collections.abc import Callable
 from harness.broker import SANITIZED, TEST_DEFAULTS, run
 from harness.cluster import ClusterBroker
 from harness.faults import Faults
+from harness.http_pages import Page
 from harness.server_process import HOST
 from harness.tiered_topics import tiering_settings
-from random_site import Site
+from random_site import Site, patiently
 
 SETTINGS = {"loop.threads": 1, "commitlog.file.bytes": 1 << 20, "log.retention.check.interval.ms": 200, "log.cleaner.backoff.ms": 500,
             "offsets.topic.num.partitions": 2, "transaction.state.log.num.partitions": 1, "share.coordinator.state.topic.num.partitions": 1,
@@ -55,6 +56,10 @@ class SingleSite(Site):
         assert self.broker.running, f"{self.name} crashed:\n{self.broker.log()[-3000:]}"
         assert "Sanitizer" not in self.broker.log(), self.broker.log()[-8000:]  # a killed process has no exit code that would tell
         self.broker.kill()
+
+    def await_deliveries(self) -> None:
+        """The model does not await a scheduled record that retention may remove, and a clock that is behind can delay it that long."""
+        patiently(lambda: not Page(self.broker.http_get("/metrics")).sum("braid_schedule_waiting_records"), "the scheduled records to be delivered")
 
     def take_snapshot(self) -> None:
         assert self.broker.process
