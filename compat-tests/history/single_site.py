@@ -58,7 +58,7 @@ class SingleSite(Site):
         self.broker.kill()
 
     def await_deliveries(self) -> None:
-        """The model does not await a scheduled record that retention may remove, and a clock that is behind can delay it that long."""
+        """A check does not wait for the scheduled records that retention may already have removed."""
         patiently(lambda: not Page(self.broker.http_get("/metrics")).sum("braid_schedule_waiting_records"), "the scheduled records to be delivered")
 
     def take_snapshot(self) -> None:
