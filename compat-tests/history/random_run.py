@@ -169,9 +169,18 @@ class SingleRun(RandomRun):
             code, result = self.site.command("remote", "adopt")
             if code != 0 and "error" not in result:
                 self._follow_advice(result)
+            if code == 0:
+                self._delete_missing_records(" ".join(result["warnings"]))
             return code == 0
 
         patiently(is_adopted, "the adoption")
+
+    def _delete_missing_records(self, warnings: str) -> None:
+        """The model is not told, because a rule must have removed these records already."""
+        topics = {topic.name: topic for topic in self.site.topics}
+        for name, index, end in re.findall(r"(\S+)-(\d+): the objects below offset (\d+) are missing", warnings):
+            if name in topics and "mirrored" not in topics[name].kinds:  # a copy follows its source's log start
+                delete_records(self.site.session, name, int(index), int(end))
 
     def _follow_advice(self, refusal: Fields) -> None:
         site, conflicts = self.site, [row for row in refusal["uploads"] if row["action"] == "conflict"]

@@ -361,6 +361,13 @@ class Adoption {
       warnings.emplace_back(
           "the continued records fall under this broker's retention, and its groups keep their offsets. Records that "
           "were not uploaded are lost, and new ones reuse their offsets");
+    for (const AdoptionStep& step : steps_) {
+      if (step.action != AdoptionAction::kContinue || !step.uploads.missing_end) continue;
+      warnings.push_back(fmt::format(
+          "{}-{}: the objects below offset {} are missing, as after retention in a full bucket. "
+          "If `braid remote verify` keeps naming them, delete those records, because consumers cannot pass them",
+          step.uploads.name, step.uploads.own.index, step.uploads.missing_end->value));
+    }
     if (lost_manifests_ > 0)
       warnings.push_back(
           fmt::format("the brokers upload the local records of {} partitions again; `braid remote verify` passes once "

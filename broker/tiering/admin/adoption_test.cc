@@ -137,6 +137,18 @@ TEST_P(AdoptionOnBackup, AnUnknownWritersManifestWithTheCommittedSequenceIsAConf
   EXPECT_TRUE(mentions(adopt(), R"("action":"conflict","reason":"this cluster has uploaded other records")"));
 }
 
+TEST_P(AdoptionOnBackup, WarnsOfTheFirstObjectsThatTheContinuedUploadsLack) {
+  upload_separately(2);
+  const ManifestEntry first = tiered.objects().front();
+  tiered.restart_on_backup();
+  ASSERT_TRUE(stops());
+  EXPECT_FALSE(mentions(run_job(tiered, {.action = Action::kAdopt, .is_dry_run = true}), "are missing"));
+  tiered.bucket().erase(key_in_folder(tiered.folder(), first.name()));
+  EXPECT_TRUE(mentions(adopt(), fmt::format("warning: t-0: the objects below offset {} are missing", first.end.value)));
+  EXPECT_EQ(tiered.remote().start.value, 0) << "the object may come back";
+  EXPECT_EQ(tiered.remote().end.value, 14);
+}
+
 TEST_P(AdoptionOnBackup, AShorterRetentionThanTheLaterOneIsAConflict) {
   ASSERT_TRUE(tiered.alter({{"retention.bytes", "999999"}}).ok());
   tiered.back_up();

@@ -140,6 +140,16 @@ ObjectResult<std::string> find_upload_conflict(const RemoteJob& job, const Manif
   return conflict;
 }
 
+/// Retention in a full bucket deletes the first objects without storing a new manifest.
+ObjectResult<> note_missing_first_objects(const RemoteJob& job, LaterUploads& uploads) {
+  const storage::Offset start = std::max(uploads.own.start, uploads.later.start);
+  const auto is_retained = [start](const ObjectName& name) { return name.end > start; };
+  TRY(const std::vector<FoundObject> found, find_objects(job.store, uploads.folder, is_retained));
+  const storage::Offset end = found.empty() ? uploads.later.end : std::min(found.front().name.begin, uploads.later.end);
+  if (end > start) uploads.missing_end = end;
+  return {};
+}
+
 ObjectResult<> examine_later_manifest(const RemoteJob& job, const MetadataImage& image, LaterUploads& uploads) {
   const ManifestLoader load = caching_manifest_loader(job.store);
   TRY(const ManifestTree tree, open_manifest_tree(uploads.folder, uploads.later.manifest, load));
@@ -160,7 +170,7 @@ ObjectResult<> examine_later_manifest(const RemoteJob& job, const MetadataImage&
   TRY(const std::vector<ManifestEntry> objects, objects_of(tree));
   uploads.later.gap_end = last_gap_end(tree.root->start, objects);
   TRY(uploads.reason, find_upload_conflict(job, tree, uploads));
-  return {};
+  return note_missing_first_objects(job, uploads);
 }
 
 /// Finds later uploads whose manifests are lost. Objects that are only one step ahead may be left from a crash.

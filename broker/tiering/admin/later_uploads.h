@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -38,7 +39,8 @@ struct LaterUploads {
   std::int64_t sequence_max = 0;   // of all manifests in the folder
   bool has_own_manifest = false;
   std::vector<WriterId> writers = {};
-  std::set<WriterId> continued_writers = {};  // of the uploads that an interrupted adoption has already continued
+  std::set<WriterId> continued_writers = {};        // of the uploads that an interrupted adoption has already continued
+  std::optional<storage::Offset> missing_end = {};  // the bucket lacks the first objects of `later`, up to here
   bool replaces_markers = false;  // the local log ends in markers that may contradict them, and restarts at their end
 };
 
