@@ -156,6 +156,7 @@ class Adoption {
     TRY(SavedTopics saved, to_outcome(retry_if_catalog_replaced([this] { return read_catalog(); })));
     const bool has_catalog = !saved.topics.empty();
     TRY_DO(add_topics_from_folders(saved.topics));
+    TRY_DO(add_unsaved_generations(job_, *image_, saved.topics));
     retention_commands_ = commands_to_keep_retention(saved, *image_);
     TRY(std::vector<LaterUploads> partitions, find_later_uploads(job_, *image_, saved.topics));
     for (LaterUploads& each : partitions) {

@@ -279,6 +279,31 @@ TEST_P(AdoptionOnBackup, ATopicWithoutAnUploadInTheBackupTakesTheLaterGeneration
   EXPECT_EQ(tiered.remote("u").end.value, 4);
 }
 
+TEST_P(AdoptionOnBackup, ALaterGenerationThatNoCatalogNamesIsContinuedOrAConflict) {
+  tiered.create({}, "continued");
+  tiered.create({}, "conflicting");
+  ASSERT_TRUE(tiered.saves_topics());
+  tiered.back_up();
+  for (const char* const topic : {"continued", "conflicting"}) {
+    tiered.append(3, 20, topic);
+    ASSERT_TRUE(tiered.uploads_all(topic));
+  }
+  ASSERT_TRUE(tiered.saves_topics());
+  const std::string discarded = tiered.folder("conflicting");
+  for (const std::string& key : tiered.bucket().keys(""))
+    if (key.ends_with(".catalog")) tiered.bucket().erase(key);
+  tiered.restart_on_backup();
+  tiered.append(1, 20, "conflicting");
+  ASSERT_TRUE(tiered.uploads_all("conflicting") && tiered.saves_topics());
+  const RemoteResponse refusal = adopt();
+  EXPECT_TRUE(mentions(refusal, R"("continued","partition":0,"start_offset":0,"end_offset":3,"action":"continue")"));
+  EXPECT_TRUE(mentions(refusal, R"("conflicting","partition":0,"start_offset":0,"end_offset":3,"action":"conflict")"));
+  EXPECT_EQ(adopt(Discard::kConflicting).report.problems, std::vector<std::string>());
+  EXPECT_EQ(tiered.remote("continued").end.value, 3);
+  EXPECT_EQ(tiered.remote("conflicting").end.value, 1);
+  EXPECT_TRUE(tiered.eventually([&] { return tiered.bucket().keys(discarded).empty(); }));
+}
+
 TEST_P(AdoptionOnBackup, DeletingRecordsOfATopicWithoutAnUploadDoesNotHideTheLaterGeneration) {
   tiered.create({{"remote.upload.ms", "9999999999999"}}, "u");
   tiered.append(2, 20, "u");

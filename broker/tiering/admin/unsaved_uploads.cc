@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 #include <algorithm>
 #include <cstring>
+#include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -13,6 +15,7 @@
 #include "broker/config/value.h"
 #include "broker/limits.h"
 #include "broker/security/sasl/crypto.h"
+#include "broker/tiering/admin/later_uploads.h"
 #include "broker/tiering/admin/limits.h"
 #include "broker/tiering/admin/restore_journal.h"
 #include "broker/tiering/manifest/object_keys.h"
@@ -46,13 +49,13 @@ struct LatestUpload {
 };
 
 /// The generation of a topic with the latest upload after `latest`, or else `latest` itself.
-ObjectResult<LatestUpload> find_latest_upload(ObjectStore& store, const std::string& topic_folder,
-                                              LatestUpload latest) {
+ObjectResult<LatestUpload> find_latest_upload(ObjectStore& store, const std::string& topic_folder, LatestUpload latest,
+                                              const std::function<bool(const protocol::Uuid&)>& is_ignored = {}) {
   TRY(const std::vector<std::string> names, list_subfolder_names(store, topic_folder));
   if (names.size() == 1 && parse_folder_id(names.front()) == latest.generation) return latest;
   for (const std::string& name : names) {
     const std::optional<protocol::Uuid> generation = parse_folder_id(name);
-    if (!generation) continue;
+    if (!generation || (is_ignored && is_ignored(*generation))) continue;
     TRY(const ObjectPage page, store.list({.prefix = topic_folder + name + '/'}));
     for (const ListedObject& object : page.objects) {
       const std::optional<ObjectName> parsed = parse_object_name(object.key);
@@ -124,6 +127,28 @@ Outcome<std::vector<UnsavedTopic>> find_unsaved_topics(const RemoteJob& job, Obj
     if (!generation.unset() && image->tiering->ended.find(generation) == nullptr) topics.push_back(std::move(found));
   }
   return topics;
+}
+
+Outcome<> add_unsaved_generations(const RemoteJob& job, const MetadataImage& image, std::vector<SavedTopic>& topics) {
+  std::map<protocol::Uuid, std::size_t> positions;
+  for (std::size_t position = 0; position < topics.size(); ++position) positions[topics[position].id] = position;
+  for (const auto& topic : image.tiered) {
+    const auto position = positions.find(topic->id);
+    if (position != positions.end() && !topics[position->second].generation.unset()) continue;
+    const RemoteTopic* const remote = topic->settings->remote.get();
+    const auto is_known = [&](const protocol::Uuid& generation) {
+      return image.tiering->ended.find(generation) != nullptr ||
+             (remote != nullptr && remote->generation == generation && has_uploads(*remote));
+    };
+    const std::string folder = cluster_folder(job.cluster_id) + protocol::to_text(topic->id) + '/';
+    TRY(const LatestUpload latest, to_outcome(find_latest_upload(job.store, folder, {{}, INT64_MIN}, is_known)));
+    if (latest.generation.unset()) continue;
+    if (position == positions.end()) topics.push_back({topic->id, topic->name});
+    SavedTopic& saved = position != positions.end() ? topics[position->second] : topics.back();
+    saved.generation = latest.generation;
+    TRY_DO(to_outcome(add_stored_partition_count(job.store, folder, saved)));
+  }
+  return {};
 }
 
 Outcome<> add_unsaved_topics(const RemoteJob& job, ObjectStore& store, const std::string& folder,

@@ -30,6 +30,10 @@ Outcome<std::vector<UnsavedTopic>> find_unsaved_topics(const RemoteJob& job, Obj
                                                        const std::string& folder,
                                                        const std::set<protocol::Uuid>& known);
 
+/// Completes the saved `topics` of this cluster: a topic of a backup may have begun to upload after it, in a generation
+/// that no catalog names yet. It blocks.
+Outcome<> add_unsaved_generations(const RemoteJob& job, const MetadataImage& image, std::vector<SavedTopic>& topics);
+
 /// Appends a catalog without a store folder for the unsaved topics of a cluster, if there are any, and warns of each.
 /// Those that may have been deleted are only added to a listing, or if the request names them. It blocks.
 Outcome<> add_unsaved_topics(const RemoteJob& job, ObjectStore& store, const std::string& folder,
