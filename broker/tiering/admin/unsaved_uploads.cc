@@ -146,7 +146,8 @@ Outcome<> add_unsaved_generations(const RemoteJob& job, const MetadataImage& ima
     if (position == positions.end()) topics.push_back({topic->id, topic->name});
     SavedTopic& saved = position != positions.end() ? topics[position->second] : topics.back();
     saved.generation = latest.generation;
-    TRY_DO(to_outcome(add_stored_partition_count(job.store, folder, saved)));
+    if (const ObjectResult<> counted = add_stored_partition_count(job.store, folder, saved); counted.has_error())
+      return counted.error().failure();
   }
   return {};
 }
