@@ -14,6 +14,7 @@
 #include "broker/config/excerpt.h"
 #include "broker/config/value.h"
 #include "broker/limits.h"
+#include "broker/metadata/tiering_records.h"
 #include "broker/security/sasl/crypto.h"
 #include "broker/tiering/admin/later_uploads.h"
 #include "broker/tiering/admin/limits.h"
