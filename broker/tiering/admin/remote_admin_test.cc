@@ -42,11 +42,20 @@ class RemoteAdminTest : public testing::Test {
     ASSERT_TRUE(source.saves_topics());
   }
 
-  /// Gives the target a copy of the source's bucket.
-  void copy_bucket() {
-    for (const std::string& key : source.bucket().keys())
-      if (auto content = source.bucket().find(key)) target.bucket().set(key, *std::move(content));
+  /// Copies the source's bucket as of one moment: it starts again if the source replaces an object meanwhile.
+  void copy_bucket_to(MemoryBucket& destination) {
+    std::vector<std::string> keys;
+    std::vector<protocol::Bytes> contents;
+    do {
+      keys = source.bucket().keys();
+      contents.clear();
+      for (const std::string& key : keys)
+        if (auto content = source.bucket().find(key)) contents.push_back(*std::move(content));
+    } while (contents.size() < keys.size());
+    for (std::size_t number = 0; number < keys.size(); ++number)
+      destination.set(keys[number], std::move(contents[number]));
   }
+  void copy_bucket() { copy_bucket_to(target.bucket()); }
   RemoteResponse restore(RemoteRequest request = {}) {
     request.action = Action::kRestore;
     request.source = source_id();
@@ -88,8 +97,7 @@ TEST_F(RemoteAdminTest, ATopicComesBackWithItsRecordsConfigurationViewsAndOffset
   ASSERT_TRUE(source.saves_topics());
   ASSERT_TRUE(source.eventually([&] {
     MemoryObjectStore store;
-    for (const std::string& key : source.bucket().keys(cluster_folder(source_id()) + "AAAA"))
-      if (auto content = source.bucket().find(key)) store.bucket().set(key, *std::move(content));
+    copy_bucket_to(store.bucket());
     const auto catalogs = load_catalogs(store, cluster_folder(source_id()), CatalogParts::kTopicsAndOffsets);
     return catalogs->at(0).groups.size() == 2;
   }));
