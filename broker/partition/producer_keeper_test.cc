@@ -227,6 +227,17 @@ TEST_F(ProducerKeeperTest, PruningOnePartitionDoesNotPostponeSavingAnother) {
   EXPECT_LT(sent, 35) << "16 MiB";
 }
 
+TEST_F(ProducerKeeperTest, ACleanStopSavesAPartitionThatWasPrunedSinceItsLastAppend) {
+  TestNode node({}, &store_);
+  Partition& partition = *node.node().registry.find(create_topic(node, "t"), 0);
+  ASSERT_EQ(produce(node, batch_of(1, 0)).base_offset, 0);
+  ProducerKeeper& keeper = partition.store().producer_keeper();
+  keeper.prune(partition, storage::Offset{}, {INT64_MAX});
+  ASSERT_TRUE(partition.producers().empty());
+  keeper.keep_all(node.node().clock.wall_now());
+  EXPECT_EQ(partition.view().kept_as_of.value, 2);
+}
+
 TEST_F(ProducerKeeperTest, ForgetsProducersThatWereSilentTooLong) {
   produce_and_stop();
   TestNode node({{"producer.id.expiration.ms", "1"}}, &store_);
