@@ -8,6 +8,7 @@
 #include "broker/metadata/metadata_change.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/partition_registry.h"
+#include "broker/partition/producers/producer_table.h"
 #include "broker/partition/remote/remote_state.h"
 
 namespace braid::broker {
@@ -18,6 +19,13 @@ namespace {
 bool must_restart_at_remote_end(const storage::PartitionView& view, const RemotePartition& remote) {
   return view.end < remote.end ||
          (view.start < remote.end && !view.epochs.empty() && view.epochs.back().epoch < remote.last_epoch);
+}
+
+/// A scheduler repeats its last round after a start, and only the target's sequence shows that it was delivered. The
+/// sequences of other producers are dropped, because they would reject the batch that follows those in the bucket.
+protocol::Bytes scheduler_state_below(const storage::PartitionView& view, storage::Offset end) {
+  ProducerTable producers;
+  return producers.decode(view.kept_state) ? producers.encode_schedulers_below(end) : protocol::Bytes();
 }
 
 }  // namespace
@@ -32,7 +40,9 @@ protocol::Result<void> continue_remote_log(HostedStore& store, storage::Partitio
   storage::LeaderEpoch epoch{remote->last_epoch.value + 1};
   if (!view.epochs.empty()) epoch = std::max(epoch, storage::LeaderEpoch{view.epochs.back().epoch.value + 1});
   const storage::Offset old_end = view.end;
+  const protocol::Bytes schedulers = scheduler_state_below(view, remote->end);
   TRY_DO(store.log().reset(stored, remote->end, epoch));
+  store.log().keep_state(stored, remote->end, schedulers);
   store.tell_writer_soon();
   log(old_end.value > 0 ? LogLevel::kWarning : LogLevel::kInfo, "tiering",
       "the local log ended below the remote records, and now continues them",
@@ -53,6 +63,7 @@ std::vector<std::pair<storage::TopicId, std::int32_t>> close_logs_below_remote_e
     for (const auto& state : remote->partitions) {
       Partition* const partition = registry.find(after->id, state->index);
       if (partition == nullptr || !must_restart_at_remote_end(partition->view(), *state)) continue;
+      partition->store().producer_keeper().keep_below(*partition, partition->view().end);
       registry.close(*partition);
       closed.emplace_back(after->id, state->index);
     }

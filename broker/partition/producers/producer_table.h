@@ -128,6 +128,8 @@ class ProducerTable {
   protocol::Bytes encode() const;
   /// The producers that have written nothing at or above `start`: what a replica lacks that copies the log from there.
   protocol::Bytes encode_below(storage::Offset start) const;
+  /// Those of them that deliver the records of schedule topics.
+  protocol::Bytes encode_schedulers_below(storage::Offset start) const;
   /// Replaces everything. False: the bytes are none of encode()'s, and the table is empty.
   bool decode(protocol::ByteView bytes);
   /// Adds the producers of another replica's encode_below() that are unknown here. False if the bytes are invalid.

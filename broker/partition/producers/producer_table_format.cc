@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "broker/partition/producers/producer_table_state.h"
+#include "broker/partition/producers/scheduler_producer.h"
 #include "protocol/wire/reader.h"
 #include "protocol/wire/writer.h"
 
@@ -135,6 +136,16 @@ protocol::Bytes ProducerTable::encode_below(Offset start) const {
   };
   for (const ProducerId id : known_->by_age) add(id);
   for (const auto& [first, id] : known_->open) add(id);
+  return encode_snapshot(producers, {}, {});
+}
+
+protocol::Bytes ProducerTable::encode_schedulers_below(Offset start) const {
+  if (known_ == nullptr) return {};
+  std::vector<SavedProducer> producers;
+  for (const ProducerId id : known_->by_age) {
+    const ProducerEntry* const entry = find(id);
+    if (is_scheduler_producer(id.value) && entry->last_offset < start) producers.push_back({id, entry});
+  }
   return encode_snapshot(producers, {}, {});
 }
 
