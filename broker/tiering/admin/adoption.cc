@@ -107,6 +107,7 @@ class Adoption {
     }
     TRY_DO(adopt_writers());
     add_warnings();
+    add_partition_warnings();
     return std::move(report_);
   }
 
@@ -362,13 +363,6 @@ class Adoption {
       warnings.emplace_back(
           "the continued records fall under this broker's retention, and its groups keep their offsets. Records that "
           "were not uploaded are lost, and new ones reuse their offsets");
-    for (const AdoptionStep& step : steps_) {
-      if (step.action != AdoptionAction::kContinue || !step.uploads.missing_end) continue;
-      warnings.push_back(fmt::format(
-          "{}-{}: the objects below offset {} are missing, as after retention in a full bucket. "
-          "If `braid remote verify` keeps naming them, delete those records, because consumers cannot pass them",
-          step.uploads.name, step.uploads.own.index, step.uploads.missing_end->value));
-    }
     if (lost_manifests_ > 0)
       warnings.push_back(
           fmt::format("the brokers upload the local records of {} partitions again; `braid remote verify` passes once "
@@ -381,6 +375,17 @@ class Adoption {
       warnings.emplace_back("what these writers have added to topics that this cluster has deleted is deleted too");
     warnings.emplace_back(
         "if a cluster of these writers still runs with this remote.storage.url, both can lose records");
+  }
+
+  /// They come last, because a report's number of lines is limited.
+  void add_partition_warnings() {
+    for (const AdoptionStep& step : steps_) {
+      if (step.action != AdoptionAction::kContinue || !step.uploads.missing_end) continue;
+      report_.warnings.push_back(fmt::format(
+          "{}-{}: the objects below offset {} are missing, as after retention in a full bucket. "
+          "If `braid remote verify` keeps naming them, delete those records, because consumers cannot pass them",
+          step.uploads.name, step.uploads.own.index, step.uploads.missing_end->value));
+    }
   }
 
   const RemoteJob& job_;

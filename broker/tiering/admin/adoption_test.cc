@@ -10,7 +10,9 @@
 
 #include "broker/metadata/tiering_records.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/schedule/schedule_call.h"
 #include "broker/testing/remote_jobs.h"
+#include "broker/testing/test_requests.h"
 #include "broker/tiering/catalog/catalog.h"
 #include "broker/tiering/catalog/catalog_format.h"
 #include "broker/tiering/manifest/object_keys.h"
@@ -144,9 +146,34 @@ TEST_P(AdoptionOnBackup, WarnsOfTheFirstObjectsThatTheContinuedUploadsLack) {
   ASSERT_TRUE(stops());
   EXPECT_FALSE(mentions(run_job(tiered, {.action = Action::kAdopt, .is_dry_run = true}), "are missing"));
   tiered.bucket().erase(key_in_folder(tiered.folder(), first.name()));
-  EXPECT_TRUE(mentions(adopt(), fmt::format("warning: t-0: the objects below offset {} are missing", first.end.value)));
+  const RemoteResponse response = adopt();
+  ASSERT_FALSE(response.report.warnings.empty());
+  const std::string last = response.report.warnings.back();  // a report's limit cuts off the last lines
+  EXPECT_TRUE(last.starts_with(fmt::format("t-0: the objects below offset {} are missing", first.end.value))) << last;
   EXPECT_EQ(tiered.remote().start.value, 0) << "the object may come back";
   EXPECT_EQ(tiered.remote().end.value, 14);
+}
+
+TEST_P(AdoptionOnBackup, AContinuedLogKeepsTheSequenceOfASchedulerAndOfNoOtherProducer) {
+  const protocol::Uuid schedule = create_topic(tiered.node(), "later", 1, {{"schedule.target", "t"}});
+  const protocol::Bytes idempotent =
+      batch_of_values({"a"}, {.producer_id = 7, .producer_epoch = 0, .base_sequence = 0});
+  ASSERT_EQ(produce(tiered.node(), idempotent).base_offset, 12);
+  ASSERT_EQ(produce(tiered.node(), batch_of_values({"b", "c"}), {.topic = "later"}).base_offset, 0);
+  ASSERT_TRUE(tiered.eventually([&] { return tiered.partition().high_watermark().value == 15; }));
+  tiered.back_up();
+  upload_separately(2);
+  tiered.restart_on_backup();
+  ASSERT_TRUE(mentions(adopt(), R"("end_offset":17,"action":"continue")"));
+  ASSERT_TRUE(tiered.eventually([&] { return tiered.partition().view().start.value == 17; }));
+  EXPECT_EQ(next_number_in(tiered.partition().producers(), scheduler_producer_id(schedule)), 2);
+  EXPECT_EQ(tiered.partition().producers().size(), 1U);
+  ASSERT_EQ(produce(tiered.node(), batch_of_values({"d"}), {.topic = "later"}).base_offset, 2);
+  ASSERT_TRUE(tiered.eventually([&] { return tiered.partition().high_watermark().value == 18; }));
+  tiered.restart();
+  tiered.idle();
+  EXPECT_EQ(tiered.partition().view().end.value, 18);
+  EXPECT_EQ(next_number_in(tiered.partition().producers(), scheduler_producer_id(schedule)), 3);
 }
 
 TEST_P(AdoptionOnBackup, AShorterRetentionThanTheLaterOneIsAConflict) {
@@ -289,19 +316,63 @@ TEST_P(AdoptionOnBackup, ALaterGenerationThatNoCatalogNamesIsContinuedOrAConflic
     ASSERT_TRUE(tiered.uploads_all(topic));
   }
   ASSERT_TRUE(tiered.saves_topics());
-  const std::string discarded = tiered.folder("conflicting");
+  const std::string discarded = manifest_key(tiered.folder("conflicting"), tiered.remote("conflicting").manifest);
   for (const std::string& key : tiered.bucket().keys(""))
     if (key.ends_with(".catalog")) tiered.bucket().erase(key);
   tiered.restart_on_backup();
-  tiered.append(1, 20, "conflicting");
-  ASSERT_TRUE(tiered.uploads_all("conflicting") && tiered.saves_topics());
+  ASSERT_TRUE(stops());
+  tiered.append(1, 2000, "conflicting");
   const RemoteResponse refusal = adopt();
   EXPECT_TRUE(mentions(refusal, R"("continued","partition":0,"start_offset":0,"end_offset":3,"action":"continue")"));
   EXPECT_TRUE(mentions(refusal, R"("conflicting","partition":0,"start_offset":0,"end_offset":3,"action":"conflict")"));
   EXPECT_EQ(adopt(Discard::kConflicting).report.problems, std::vector<std::string>());
+  ASSERT_TRUE(tiered.uploads_all("conflicting"));
   EXPECT_EQ(tiered.remote("continued").end.value, 3);
   EXPECT_EQ(tiered.remote("conflicting").end.value, 1);
-  EXPECT_TRUE(tiered.eventually([&] { return tiered.bucket().keys(discarded).empty(); }));
+  EXPECT_TRUE(tiered.eventually([&] { return !tiered.bucket().find(discarded); }));
+}
+
+TEST_P(AdoptionOnBackup, ALaterGenerationIsNoticedAfterTheBrokerHasBegunItsOwn) {
+  tiered.create({{"remote.upload.ms", "3600000"}}, "u");
+  tiered.append(2, 20, "u");
+  ASSERT_TRUE(tiered.saves_topics());
+  tiered.back_up();
+  ASSERT_TRUE(tiered.alter({{"remote.upload.ms", "0"}}, "u").ok());
+  ASSERT_TRUE(tiered.uploads_all("u") && tiered.saves_topics());
+  for (const std::string& key : tiered.bucket().keys(""))
+    if (key.ends_with(".catalog")) tiered.bucket().erase(key);
+  tiered.bucket().begin_outage();
+  tiered.restart_on_backup();
+  ASSERT_TRUE(tiered.alter({{"remote.upload.ms", "0"}}, "u").ok());
+  ASSERT_TRUE(tiered.eventually([&] { return topic_of(tiered.node(), "u")->settings->remote != nullptr; }));
+  tiered.bucket().end_outage();
+  ASSERT_TRUE(stops());
+  EXPECT_TRUE(mentions(adopt(), R"("u","partition":0,"start_offset":0,"end_offset":2,"action":"continue")"));
+}
+
+TEST_P(AdoptionOnBackup, AnEndedGenerationStopsNothingAndHidesNoLaterOne) {
+  tiered.create({}, "u");
+  tiered.append(3, 20, "u");
+  ASSERT_TRUE(tiered.uploads_all("u") && tiered.saves_topics());
+  const std::string ended = tiered.folder("u");
+  // The ended generation stays in the bucket, and in the catalog.
+  tiered.bucket().set_fault_plan([](ObjectCall call, const std::string& key) {
+    const bool fails = call == ObjectCall::kRemove || (call == ObjectCall::kPut && key.ends_with(".catalog"));
+    return fails ? ObjectFault::kUnavailable : ObjectFault::kNone;
+  });
+  ASSERT_TRUE(tiered.alter({{"remote.storage.enable", "false"}, {"remote.log.delete.on.disable", "true"}}, "u").ok());
+  ASSERT_TRUE(tiered.alter({{"remote.storage.enable", "true"}, {"remote.upload.ms", "3600000"}}, "u").ok());
+  ASSERT_EQ(topic_of(tiered.node(), "u")->settings->remote, nullptr);
+  tiered.back_up();
+  tiered.restart();
+  ASSERT_TRUE(tiered.alter({{"remote.upload.ms", "0"}}, "u").ok());
+  tiered.append(1, 20, "u");
+  ASSERT_TRUE(tiered.uploads_all("u"));
+  ASSERT_FALSE(tiered.bucket().keys(ended).empty());
+
+  tiered.restart_on_backup();
+  ASSERT_TRUE(stops());
+  EXPECT_TRUE(mentions(adopt(), R"("end_offset":4,"action":"continue")"));
 }
 
 TEST_P(AdoptionOnBackup, DeletingRecordsOfATopicWithoutAnUploadDoesNotHideTheLaterGeneration) {

@@ -16,6 +16,7 @@
 #include "broker/tiering/manifest/stored_partition.h"
 #include "broker/tiering/rules/limits.h"
 #include "broker/tiering/service/log_comparison.h"
+#include "broker/tiering/service/rollback_detection.h"
 #include "protocol/records/record_batch.h"
 #include "protocol/wire/reader.h"
 
@@ -229,10 +230,6 @@ ObjectResult<> survey_later_uploads(const RemoteJob& job, const MetadataImage& i
 }
 
 }  // namespace
-
-bool has_uploads(const RemoteTopic& remote) {
-  return std::ranges::any_of(remote.partitions, [](const auto& state) { return !state->manifest.empty(); });
-}
 
 bool is_running_writer(const MetadataImage& image, WriterId writer) {
   const RemoteWriter* const known = image.tiering->writers.find(writer).get();

@@ -44,9 +44,6 @@ struct LaterUploads {
   bool replaces_markers = false;  // the local log ends in markers that may contradict them, and restarts at their end
 };
 
-/// DeleteRecords also begins a generation, but without uploads.
-bool has_uploads(const RemoteTopic& remote);
-
 /// Whether a running broker of this cluster has this writer id.
 bool is_running_writer(const MetadataImage& image, WriterId writer);
 

@@ -20,6 +20,7 @@
 #include "broker/tiering/admin/limits.h"
 #include "broker/tiering/admin/restore_journal.h"
 #include "broker/tiering/manifest/object_keys.h"
+#include "broker/tiering/service/rollback_detection.h"
 
 namespace braid::broker {
 namespace {
@@ -100,6 +101,21 @@ ObjectResult<UnsavedTopic> describe_unsaved_topic(ObjectStore& store, const std:
   return found;
 }
 
+/// The latest generation of a topic whose uploads the metadata does not know. It is unset if there is none.
+ObjectResult<SavedTopic> describe_unknown_generation(const RemoteJob& job, const MetadataImage& image,
+                                                     const TopicImage& topic) {
+  const RemoteTopic* const remote = topic.settings->remote.get();
+  const auto is_known = [&](const protocol::Uuid& generation) {
+    return image.tiering->ended.find(generation) != nullptr ||
+           (remote != nullptr && remote->generation == generation && has_uploads(*remote));
+  };
+  const std::string folder = cluster_folder(job.cluster_id) + protocol::to_text(topic.id) + '/';
+  TRY(const LatestUpload latest, find_latest_upload(job.store, folder, {{}, INT64_MIN}, is_known));
+  SavedTopic found{topic.id, topic.name, latest.generation};
+  if (!latest.generation.unset()) TRY_DO(add_stored_partition_count(job.store, folder, found));
+  return found;
+}
+
 bool is_this_clusters_folder(const RemoteJob& job, const ObjectStore& store, const std::string& folder) {
   return &store == &job.store && folder == cluster_folder(job.cluster_id);
 }
@@ -133,22 +149,30 @@ Outcome<std::vector<UnsavedTopic>> find_unsaved_topics(const RemoteJob& job, Obj
 Outcome<> add_unsaved_generations(const RemoteJob& job, const MetadataImage& image, std::vector<SavedTopic>& topics) {
   std::map<protocol::Uuid, std::size_t> positions;
   for (std::size_t position = 0; position < topics.size(); ++position) positions[topics[position].id] = position;
+  std::vector<const TopicImage*> unsaved;
   for (const auto& topic : image.tiered) {
     const auto position = positions.find(topic->id);
-    if (position != positions.end() && !topics[position->second].generation.unset()) continue;
-    const RemoteTopic* const remote = topic->settings->remote.get();
-    const auto is_known = [&](const protocol::Uuid& generation) {
-      return image.tiering->ended.find(generation) != nullptr ||
-             (remote != nullptr && remote->generation == generation && has_uploads(*remote));
-    };
-    const std::string folder = cluster_folder(job.cluster_id) + protocol::to_text(topic->id) + '/';
-    TRY(const LatestUpload latest, to_outcome(find_latest_upload(job.store, folder, {{}, INT64_MIN}, is_known)));
-    if (latest.generation.unset()) continue;
-    if (position == positions.end()) topics.push_back({topic->id, topic->name});
-    SavedTopic& saved = position != positions.end() ? topics[position->second] : topics.back();
-    saved.generation = latest.generation;
-    if (const ObjectResult<> counted = add_stored_partition_count(job.store, folder, saved); counted.has_error())
-      return counted.error().failure();
+    const protocol::Uuid saved = position != positions.end() ? topics[position->second].generation : protocol::Uuid{};
+    if (saved.unset() || image.tiering->ended.find(saved) != nullptr) unsaved.push_back(&*topic);
+  }
+  job.progress.begin_stage("listing", 0);
+  for (const TopicImage* const topic : unsaved) job.progress.partitions += topic->partition_count;
+  std::vector<ObjectResult<SavedTopic>> results(unsaved.size(), SavedTopic{});
+  for_each_on_threads(unsaved.size(), job.threads, [&](std::size_t number) {
+    results[number] = describe_unknown_generation(job, image, *unsaved[number]);
+    job.progress.partitions_done += unsaved[number]->partition_count;
+  });
+  job.progress.begin_stage("checking", 0);
+  for (ObjectResult<SavedTopic>& result : results) {
+    TRY(SavedTopic found, to_outcome(std::move(result)));
+    if (found.generation.unset()) continue;
+    if (const auto position = positions.find(found.id); position != positions.end()) {
+      SavedTopic& saved = topics[position->second];
+      saved.generation = found.generation;
+      saved.partition_count = std::max(saved.partition_count, found.partition_count);
+    } else {
+      topics.push_back(std::move(found));
+    }
   }
   return {};
 }

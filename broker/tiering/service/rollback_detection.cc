@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 #include <algorithm>
 #include <atomic>
+#include <functional>
 #include "broker/config/resource_key.h"
 #include "broker/config/value.h"
+#include "broker/tiering/manifest/object_keys.h"
 #include "broker/tiering/manifest/stored_partition.h"
 #include "broker/tiering/service/on_threads.h"
 
@@ -102,7 +104,6 @@ struct ComparedPartition {
   std::string folder;
   std::int64_t sequence = 0;  // of the committed manifest
   storage::Offset local_end;
-  Accusations accusations = {};
 };
 
 /// A cluster's leaders look before their first task instead, because their uploads go on while one broker starts.
@@ -135,19 +136,50 @@ Accusations judge_stored_manifests(ObjectStore& store, const ComparedPartition& 
   return std::vector<UploadId>();
 }
 
-Accusations judge_partitions(ObjectStore& store, std::vector<ComparedPartition>& partitions,
-                             const RemoteWriters& writers, std::size_t threads) {
-  const auto is_decisive = [](const ComparedPartition& each) {
-    return each.accusations.has_error() || !each.accusations->empty();
-  };
+/// A generation is committed before its first upload. So the metadata is too old for one that it does not know, even if
+/// no catalog names it yet.
+Accusations judge_stored_generations(ObjectStore& store, const std::string& cluster_id, const MetadataImage& image,
+                                     const TopicImage& topic) {
+  const std::string folder = cluster_folder(cluster_id) + protocol::to_text(topic.id) + '/';
+  TRY(const ObjectPage generations, store.list({.prefix = folder, .recursive = false}));
+  for (const std::string& generation : generations.folders) {
+    if (topic.settings->remote != nullptr && topic.settings->remote->folder == generation) continue;
+    const auto is_its_end = [&](const auto& ended) {
+      return ended->topic == topic.id && generation == generation_folder(cluster_id, topic.id, ended->generation);
+    };
+    if (std::ranges::any_of(image.tiering->ended, is_its_end)) continue;
+    TRY(const ObjectPage page, store.list({.prefix = generation}));
+    for (const ListedObject& object : page.objects) {
+      const std::optional<ObjectName> name = parse_object_name(object.key);
+      if (!name) continue;
+      if (auto accused = accuse_writer(name->upload, image.tiering->writers); !accused.empty()) return accused;
+    }
+  }
+  return std::vector<UploadId>();
+}
+
+/// This process may already have begun a generation for them. In a cluster, other brokers do so at any time.
+std::vector<const TopicImage*> topics_without_uploads(const MetadataImage& image) {
+  std::vector<const TopicImage*> topics;
+  if (image.clustered()) return topics;
+  for (const auto& topic : image.tiered)
+    if (topic->settings->remote == nullptr || !has_uploads(*topic->settings->remote)) topics.push_back(&*topic);
+  return topics;
+}
+
+/// Calls `judge` for the indexes below `count`, until one call fails or accuses a writer.
+Accusations first_accusations(std::size_t count, std::size_t threads,
+                              const std::function<Accusations(std::size_t)>& judge) {
+  const auto is_decisive = [](const Accusations& each) { return each.has_error() || !each->empty(); };
+  std::vector<Accusations> results(count);
   std::atomic<bool> is_decided{false};
-  for_each_on_threads(partitions.size(), threads, [&](std::size_t number) {
+  for_each_on_threads(count, threads, [&](std::size_t number) {
     if (is_decided) return;
-    partitions[number].accusations = judge_stored_manifests(store, partitions[number], writers);
-    if (is_decisive(partitions[number])) is_decided = true;
+    results[number] = judge(number);
+    if (is_decisive(results[number])) is_decided = true;
   });
-  const auto decisive = std::ranges::find_if(partitions, is_decisive);
-  return decisive != partitions.end() ? decisive->accusations : Accusations();
+  const auto decisive = std::ranges::find_if(results, is_decisive);
+  return decisive != results.end() ? *decisive : Accusations();
 }
 
 /// The context and the control must outlive the call.
@@ -162,6 +194,10 @@ boost::asio::awaitable<ObjectResult<FoundCatalog>> load_current_catalog(TieringC
 }
 
 }  // namespace
+
+bool has_uploads(const RemoteTopic& remote) {
+  return std::ranges::any_of(remote.partitions, [](const auto& state) { return !state->manifest.empty(); });
+}
 
 ObjectResult<bool> has_unknown_partitions(ObjectStore& store, const SavedTopics& saved, const MetadataImage& image) {
   for (const SavedTopic& each : saved.topics) {
@@ -221,12 +257,18 @@ boost::asio::awaitable<Accusations> detect_rollback(TieringContext& context, con
   Accusations accusations = ObjectError{ObjectErrorCause::kCancelled};
   if (current.has_error()) co_return accusations;
   const auto image = context.metadata.image();
-  std::vector<ComparedPartition> partitions = partitions_to_compare(context.registry, *image);
+  const std::vector<ComparedPartition> partitions = partitions_to_compare(context.registry, *image);
+  const std::vector<const TopicImage*> topics = topics_without_uploads(*image);
+  const std::string cluster_id = context.cluster_id();
+  const auto judge_one = [&](std::size_t number) {
+    if (number < topics.size()) return judge_stored_generations(*context.store, cluster_id, *image, *topics[number]);
+    return judge_stored_manifests(*context.store, partitions[number - topics.size()], image->tiering->writers);
+  };
   const std::size_t threads = context.config().uploads_max;
   const TieringContext::Work judge = [&] {
     accusations = judge_own_catalog(*context.store, *catalog, *image, at_start);
     if (accusations.has_value() && accusations->empty())
-      accusations = judge_partitions(*context.store, partitions, image->tiering->writers, threads);
+      accusations = first_accusations(topics.size() + partitions.size(), threads, judge_one);
   };
   co_await context.run(control, judge);
   co_return accusations;

@@ -7,6 +7,9 @@
 
 namespace braid::broker {
 
+/// DeleteRecords also begins a generation, but without uploads.
+bool has_uploads(const RemoteTopic& remote);
+
 /// Whether a catalog has a topic or partition that the metadata has never heard of. This happens if the broker runs on
 /// a backup of its data directory, and replacing the catalog would make their objects unreachable. It blocks.
 ObjectResult<bool> has_unknown_partitions(ObjectStore& store, const SavedTopics& saved, const MetadataImage& image);
