@@ -77,7 +77,10 @@ class Restore:
     def _accept_losses(self, result: Fields) -> None:
         """A report excuses only what was never uploaded, or what this test has destroyed."""
         for each in self._uploads:
-            self._topics[each.topic.name].model.partitions[each.partition].report_lost(ALL_OFFSETS[each.offsets.stop:])
+            partition = self._topics[each.topic.name].model.partitions[each.partition]
+            partition.report_lost(ALL_OFFSETS[each.offsets.stop:])
+            if any(line.startswith(f"{each.topic.name}-{each.partition}: its objects were found without") for line in result["warnings"]):
+                partition.allow_unfinished_upload(max(each.offsets.start, each.offsets.stop))
         for name, index, first, last in re.findall(r"(\S+)-(\d+): the offsets (\d+) to (\d+) ", "\n".join(result["warnings"])):
             lost, topic = range(int(first), int(last) + 1), self._topics[name]
             # After a failed write, retention deletes objects that the last manifest still lists.

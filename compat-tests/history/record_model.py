@@ -43,6 +43,7 @@ class Record:
 class PartitionModel:
     def __init__(self) -> None:
         self.records: dict[str, Record] = {}  # by value, in the order of their writes
+        self._lost: list[Record] = []  # in earlier recoveries
 
     def add(self, record: Record) -> None:
         self.records[record.value] = record
@@ -72,9 +73,15 @@ class PartitionModel:
     def resolve_losses(self, served: Iterable[Served]) -> None:
         """Takes the whole log after a recovery. What has survived is required again, and the rest must not return."""
         values = {value for _, _, value in served}
+        self._lost += [each for value, each in self.records.items() if each.is_lost and value not in values]
         self.records = {value: each for value, each in self.records.items() if value in values or not each.is_lost}
         for each in self.records.values():
             each.is_lost = False
+
+    def allow_unfinished_upload(self, uploaded_end: int) -> None:
+        """A restore has reported objects without a manifest. They may hold what an earlier rollback lost above the uploaded end."""
+        self.records |= {each.value: each for each in self._lost if each.offset >= uploaded_end or each.is_scheduled}
+        self._lost = [each for each in self._lost if each.value not in self.records]
 
     def wrong(self, served: Sequence[Served], tag: str | None = None) -> Iterator[str]:
         """Judges what one read_committed reader got, from the view of `tag` if there is one. It also learns the offsets of scheduled records."""

@@ -61,6 +61,14 @@ class Model(unittest.TestCase):
         self.log.resolve_losses(LOG[:3])
         self.assertEqual((self.required(), len(list(self.log.wrong(LOG)))), ([0, 1, 2], 1))
 
+    def test_an_unfinished_upload_may_return_lost_records_above_the_uploaded_end(self):
+        self.log.report_lost(ALL_OFFSETS[2:])
+        self.log.resolve_losses(LOG[:2])
+        self.log.allow_unfinished_upload(3)
+        self.assertEqual((self.required(), [len(list(self.log.wrong([each]))) for each in LOG]), ([0, 1], [0, 0, 1, 0]))
+        self.log.resolve_losses(LOG[:2])
+        self.assertEqual(len(list(self.log.wrong(LOG))), 2)
+
     def test_a_scheduled_record_is_awaited_and_arrives_once(self):
         self.log.add(Record(self.log.end, "s", "later", is_scheduled=True))
         self.assertEqual((self.required()[-1], list(self.log.missing((), ALL_OFFSETS[4:]))), (4, []))
