@@ -2,7 +2,12 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
+#include <chrono>
+#include <memory>
 #include <string>
+#include <thread>
+#include <variant>
 #include <vector>
 
 #include "broker/metadata/tiering_records.h"
@@ -145,6 +150,27 @@ TEST_P(AdoptionOnBackup, LocalRecordsBeyondTheLaterUploadsAreKept) {
   EXPECT_TRUE(mentions(adopt(), R"("start_offset":10,"end_offset":12,"action":"continue")"));
   ASSERT_TRUE(tiered.alter({{"remote.log.copy.disable", "false"}}).ok());
   expect_history(14, 12);
+}
+
+// A mirror copies the records of the later uploads again as soon as the broker has started.
+TEST_P(AdoptionOnBackup, ALocalCopyOfAnUploadedBatchIsNoConflictBeforeItIsWritten) {
+  const protocol::Bytes batch = batch_of_values({"copied"});
+  ASSERT_EQ(produce(tiered.node(), batch).base_offset, 12);
+  resume_uploads();
+  ASSERT_TRUE(tiered.uploads_all());
+  const auto is_slow = std::make_shared<std::atomic<bool>>(false);
+  tiered.backup_disk().observe([is_slow](const storage::MemoryCall& call) {
+    if (call.operation == storage::Operation::kWrite && *is_slow)
+      std::this_thread::sleep_for(std::chrono::milliseconds(200));
+  });
+  tiered.restart_on_backup();
+  ASSERT_TRUE(stops());
+  *is_slow = true;
+  ASSERT_FALSE(std::holds_alternative<Reply>(tiered.node().exchange(produce_frame(batch, {.acks = 0}))));
+  ASSERT_TRUE(tiered.eventually([&] { return tiered.partition().view().end.value == 13; }));
+  const RemoteResponse response = run_job(tiered, {.action = Action::kAdopt, .is_dry_run = true});
+  *is_slow = false;
+  EXPECT_TRUE(mentions(response, R"("end_offset":13,"action":"continue")"));
 }
 
 TEST_P(AdoptionOnBackup, ASingleLaterUploadIsNotTakenForTheLeftoverOfACrash) {

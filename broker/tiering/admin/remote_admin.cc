@@ -98,7 +98,8 @@ class LaneCluster final : public JobCluster {
     const protocol::Result<void> committed = co_await metadata_.commit(on_latest);
     outcome_ = outcome_of_commit(committed);
   }
-  /// During the read, the batch can be relocated, or the log start can pass it. A later attempt sees that.
+  /// The batch may not be written yet. During the read, it can be relocated, or the log start can pass it. A later
+  /// attempt sees that.
   Step sample_on_lane(protocol::Uuid topic, std::int32_t index, storage::Offset limit, LocalLogSample& sample) {
     for (int attempt = 0; attempt < kLogSampleAttemptsMax; ++attempt) {
       const Partition* const partition = registry_.find(topic, index);
@@ -107,6 +108,11 @@ class LaneCluster final : public JobCluster {
       sample = {partition->view().start, partition->view().end, {}, partition->leader_epoch()};
       const storage::Offset end = std::min(limit, sample.end);
       if (end <= sample.start) co_return;
+      if (partition->high_watermark() < end) {
+        outcome_ = Failure{"the latest local records are not stored yet; repeat the command"};
+        co_await delay(kLogSampleRetryDelay);
+        continue;
+      }
       const storage::ReadRequest request{storage::Offset{end.value - 1}, end, 1};
       const protocol::Result<storage::ReadBatches> read = co_await read_batches(*partition, request);
       if (read.has_value()) {
