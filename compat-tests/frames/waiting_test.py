@@ -10,6 +10,7 @@ import unittest
 from harness.broker import LOOPS, Broker, eventually
 from harness.group_calls import GroupClient, Refused
 from harness.records_on_the_wire import create_topic, fetch, fetch_request, fetched, produce, produce_error, produce_request, record_batch
+from harness.server_process import pause_process
 from harness.wire import Client, api_versions
 
 MIB = 1 << 20
@@ -54,7 +55,7 @@ class OneConnection(unittest.TestCase):
             self.addCleanup(lambda: [client.close() for client in clients])
             for client in clients:
                 client.exchange(api_versions())
-            broker.signal(signal.SIGSTOP)
+            pause_process(broker.process)
             for number, client in enumerate(clients):
                 client.send(api_versions(0, number))
             time.sleep(1.2 * idle_ms / 1000)  # this is what the test is about: time that passes
@@ -77,7 +78,7 @@ class Groups(unittest.TestCase):
                 members[group] = (generation, member)
             for group, client in clients.items():
                 client.heartbeat(group, *members[group])
-            broker.signal(signal.SIGSTOP)
+            pause_process(broker.process)
             for group, client in clients.items():
                 client.send_heartbeat(group, *members[group])
             time.sleep(1.5 * session_ms / 1000)  # this is what the test is about: time that passes

@@ -31,6 +31,13 @@ def wait_until(condition: Callable[[], T], what: str, seconds: float = TIMEOUT_S
     return result
 
 
+def pause_process(process: subprocess.Popen[Any]) -> None:
+    """Waits until all threads have stopped. On a busy machine, they could otherwise still serve the next request."""
+    process.send_signal(signal.SIGSTOP)
+    events = os.WSTOPPED | os.WEXITED | os.WNOWAIT | os.WNOHANG
+    wait_until(lambda: process.poll() is not None or os.waitid(os.P_PID, process.pid, events), "the process to stop", poll_seconds=0.001)
+
+
 def reserve_port() -> int:
     """A loopback port that the kernel gives to nobody else while this process runs. A server can listen on it; until then, it refuses connections."""
     holder = socket.socket()
@@ -117,8 +124,9 @@ class ServerProcess(abc.ABC):
             self.wait()
 
     def pause(self) -> None:
-        self.signal(signal.SIGSTOP)
         self.paused = True
+        if self.process is not None:
+            pause_process(self.process)
 
     def resume(self) -> None:
         self.signal(signal.SIGCONT)

@@ -1,7 +1,6 @@
 """A single broker with a bucket of its own. It takes the disasters that the fixed workloads of the cluster could not survive."""
 
 import contextlib
-import os
 import pathlib
 import random
 import shutil
@@ -62,10 +61,8 @@ class SingleSite(Site):
         patiently(lambda: not Page(self.broker.http_get("/metrics")).sum("braid_schedule_waiting_records"), "the scheduled records to be delivered")
 
     def take_snapshot(self) -> None:
-        assert self.broker.process
         shutil.rmtree(self._snapshot, ignore_errors=True)
         self.broker.pause()
-        os.waitid(os.P_PID, self.broker.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
         subprocess.run(["cp", "-aT", "--sparse=always", self.broker.directory, self._snapshot], check=True)
         self.broker.resume()
 

@@ -21,7 +21,7 @@ from harness.broker import Broker, eventually, run
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
 from harness.records_on_the_wire import record_batch
-from harness.server_process import HOST
+from harness.server_process import HOST, pause_process
 from harness.tiered_topics import TIERED, await_remote_only, bucket_files, remote, tiering_settings
 from harness.transaction_calls import Producer, Session
 
@@ -105,7 +105,7 @@ class Backups(unittest.TestCase):
             for topic in topics:
                 upload(broker.port, topic, "a")
                 producer.send(topic, "T")
-            broker.process.send_signal(signal.SIGSTOP)
+            pause_process(broker.process)
             subprocess.run(["cp", "-a", "--sparse=always", self.root / "data", self.root / "backup"], check=True)
             broker.process.send_signal(signal.SIGCONT)
             Producer(session, "other").send("spanning", "U")
