@@ -182,6 +182,11 @@ class SingleRun(RandomRun):
             if name in topics and "mirrored" not in topics[name].kinds:  # a copy follows its source's log start
                 delete_records(self.site.session, name, int(index), int(end))
 
+    def _drop_overtaken_mirrors(self) -> None:
+        for topic in self.site.having("mirrored"):
+            with self.dropping_overtaken_mirror():
+                self.site.raise_if_overtaken(topic)
+
     def _follow_advice(self, refusal: Fields) -> None:
         site, conflicts = self.site, [row for row in refusal["uploads"] if row["action"] == "conflict"]
         topics = {topic.name: topic for topic in site.topics}
@@ -192,9 +197,7 @@ class SingleRun(RandomRun):
         for row, end in expired:  # the model is not told, because a rule must have removed these records already
             if "mirrored" not in topics[row["topic"]].kinds:  # a copy follows its source's log start
                 delete_records(site.session, row["topic"], row["partition"], end)
-        for topic in site.having("mirrored"):
-            with self.dropping_overtaken_mirror():
-                site.raise_if_overtaken(topic)
+        self._drop_overtaken_mirrors()
         if commands or expired or len(site.topics) < len(topics):
             return
         assert conflicts and not any(row["topic"] in topics for row in conflicts), f"adoption is refused: {conflicts or refusal['problems']}"
@@ -280,6 +283,7 @@ class SingleRun(RandomRun):
             self.check_all()
         if destroyed:
             self._adopt()
+        self._drop_overtaken_mirrors()  # they no longer follow the deletion of lost records on their source
         await_verified(site)
         return bool(destroyed)
 
