@@ -107,7 +107,8 @@ class Adoption {
     }
     TRY_DO(adopt_writers());
     add_warnings();
-    add_partition_warnings();
+    // These come last, because a report's number of lines is limited.
+    report_.warnings.insert(report_.warnings.end(), missing_objects_.begin(), missing_objects_.end());
     return std::move(report_);
   }
 
@@ -164,14 +165,26 @@ class Adoption {
       writers_.insert(each.continued_writers.begin(), each.continued_writers.end());
       if (each.relation == UploadRelation::kNone) {
         if (each.own.has_records() && !each.has_own_manifest) TRY_DO(note_lost_manifest(each));
+        note_missing_objects(each);
         continue;
       }
       writers_.insert(each.writers.begin(), each.writers.end());
       const AdoptionAction action = choose_adoption_action(each.relation, job_.request.discard);
+      if (action == AdoptionAction::kContinue) note_missing_objects(each);
       steps_.push_back({std::move(each), action});
     }
+    TRY(std::set<WriterId> of_ended, to_outcome(find_writers_of_ended_generations(job_, *image_)));
+    writers_.merge(of_ended);
     if ((!steps_.empty() || !retention_commands_.empty()) && has_catalog) writers_.insert(catalog_writer_);
     return {};
+  }
+
+  void note_missing_objects(const LaterUploads& uploads) {
+    if (!uploads.missing_end) return;
+    missing_objects_.push_back(fmt::format(
+        "{}-{}: the objects below offset {} are missing, as after retention in a full bucket. "
+        "If `braid remote verify` keeps naming them, delete those records, because consumers cannot pass them",
+        uploads.name, uploads.own.index, uploads.missing_end->value));
   }
 
   /// Only a broker that has the partition can tell that the local log and the remaining objects cover it.
@@ -377,17 +390,6 @@ class Adoption {
         "if a cluster of these writers still runs with this remote.storage.url, both can lose records");
   }
 
-  /// They come last, because a report's number of lines is limited.
-  void add_partition_warnings() {
-    for (const AdoptionStep& step : steps_) {
-      if (step.action != AdoptionAction::kContinue || !step.uploads.missing_end) continue;
-      report_.warnings.push_back(fmt::format(
-          "{}-{}: the objects below offset {} are missing, as after retention in a full bucket. "
-          "If `braid remote verify` keeps naming them, delete those records, because consumers cannot pass them",
-          step.uploads.name, step.uploads.own.index, step.uploads.missing_end->value));
-    }
-  }
-
   const RemoteJob& job_;
   std::shared_ptr<const MetadataImage> image_;
   std::vector<AdoptionStep> steps_;  // those of a generation are adjacent
@@ -395,6 +397,7 @@ class Adoption {
   WriterId catalog_writer_ = 0;        // of the topics that read_catalog() returned
   std::vector<std::string> unlisted_;  // the partitions with records that may be in neither tier
   std::size_t lost_manifests_ = 0;
+  std::vector<std::string> missing_objects_;  // a warning for each partition
   std::vector<std::string> retention_commands_;
   RemoteReport report_;
 };

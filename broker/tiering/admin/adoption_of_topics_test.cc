@@ -128,6 +128,28 @@ TEST_P(AdoptionOfLaterTopics, DeletingRecordsOfATopicWithoutAnUploadDoesNotHideT
   EXPECT_EQ(tiered.remote("u").start.value, 2);
 }
 
+TEST_P(AdoptionOfLaterTopics, AWriterThatHasUploadedOnlyToADeletedTopicIsAdoptedToo) {
+  ASSERT_TRUE(tiered.alter({{"remote.log.copy.disable", "true"}}).ok());
+  tiered.create({}, "deleted");
+  tiered.append(1, 20, "deleted");
+  ASSERT_TRUE(tiered.uploads_all("deleted") && tiered.saves_topics());
+  tiered.back_up();
+  for (int count = 0; count < 2; ++count) {
+    tiered.restart();
+    tiered.append(1, 20, "deleted");
+    ASSERT_TRUE(tiered.uploads_all("deleted"));
+  }
+  const std::string folder = tiered.folder("deleted");
+  for (const std::string& key : tiered.bucket().keys(""))
+    if (key.ends_with(".catalog")) tiered.bucket().erase(key);
+  tiered.restart_on_backup();
+  ASSERT_TRUE(stops());
+  tiered.commit({record_of_removal(topic_of(tiered.node(), "deleted")->id)});
+  const RemoteResponse response = adopt();
+  ASSERT_EQ(response.report.tables.at("adopted_writers").as_array().size(), 2U) << report_text(response);
+  EXPECT_TRUE(tiered.eventually([&] { return tiered.bucket().keys(folder).empty(); }));
+}
+
 TEST_P(AdoptionOfLaterTopics, LaterTopicsAndPartitionsAreNamedAndCanBeKept) {
   const auto grow = [&] { tiered.commit(records_of_topic(topic_of(tiered.node(), "t")->id, "t", 2, {})); };
   grow();

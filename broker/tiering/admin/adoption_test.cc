@@ -4,9 +4,9 @@
 
 #include <atomic>
 #include <chrono>
+#include <future>
 #include <memory>
 #include <string>
-#include <thread>
 #include <variant>
 #include <vector>
 
@@ -94,6 +94,19 @@ TEST_P(AdoptionOnBackup, WarnsOfTheFirstObjectsThatTheContinuedUploadsLack) {
   EXPECT_EQ(tiered.remote().end.value, 14);
 }
 
+TEST_P(AdoptionOnBackup, WarnsOfMissingFirstObjectsWithoutLaterUploadsUnlessTheyAreLocal) {
+  resume_uploads();
+  ASSERT_TRUE(tiered.eventually([&] { return tiered.partition().view().start.value == 12; }));
+  tiered.create({}, "local");
+  tiered.append(1, 20, "local");
+  ASSERT_TRUE(tiered.uploads_all("local") && tiered.saves_topics());
+  const ManifestEntry first = tiered.objects().front();
+  tiered.bucket().erase(key_in_folder(tiered.folder("local"), tiered.objects("local").front().name()));
+  EXPECT_FALSE(mentions(run_job(tiered, {.action = Action::kAdopt, .is_dry_run = true}), "are missing"));
+  tiered.bucket().erase(key_in_folder(tiered.folder(), first.name()));
+  EXPECT_TRUE(mentions(adopt(), fmt::format("warning: t-0: the objects below offset {} are missing", first.end.value)));
+}
+
 TEST_P(AdoptionOnBackup, AContinuedLogKeepsTheSequenceOfASchedulerAndOfNoOtherProducer) {
   const protocol::Uuid schedule = create_topic(tiered.node(), "later", 1, {{"schedule.target", "t"}});
   const protocol::Bytes idempotent =
@@ -159,9 +172,10 @@ TEST_P(AdoptionOnBackup, ALocalCopyOfAnUploadedBatchIsNoConflictBeforeItIsWritte
   resume_uploads();
   ASSERT_TRUE(tiered.uploads_all());
   const auto is_slow = std::make_shared<std::atomic<bool>>(false);
-  tiered.backup_disk().observe([is_slow](const storage::MemoryCall& call) {
-    if (call.operation == storage::Operation::kWrite && *is_slow)
-      std::this_thread::sleep_for(std::chrono::milliseconds(200));
+  // A write is held until the command has ended, but with a timeout, because the command must wait for it.
+  std::promise<void> command_ended;
+  tiered.backup_disk().observe([is_slow, ended = command_ended.get_future().share()](const storage::MemoryCall& call) {
+    if (call.operation == storage::Operation::kWrite && *is_slow) ended.wait_for(std::chrono::milliseconds(200));
   });
   tiered.restart_on_backup();
   ASSERT_TRUE(stops());
@@ -169,7 +183,7 @@ TEST_P(AdoptionOnBackup, ALocalCopyOfAnUploadedBatchIsNoConflictBeforeItIsWritte
   ASSERT_FALSE(std::holds_alternative<Reply>(tiered.node().exchange(produce_frame(batch, {.acks = 0}))));
   ASSERT_TRUE(tiered.eventually([&] { return tiered.partition().view().end.value == 13; }));
   const RemoteResponse response = run_job(tiered, {.action = Action::kAdopt, .is_dry_run = true});
-  *is_slow = false;
+  command_ended.set_value();
   EXPECT_TRUE(mentions(response, R"("end_offset":13,"action":"continue")"));
 }
 

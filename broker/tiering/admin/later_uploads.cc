@@ -14,6 +14,7 @@
 #include "broker/tiering/manifest/manifest_builder.h"
 #include "broker/tiering/manifest/recovery.h"
 #include "broker/tiering/manifest/stored_partition.h"
+#include "broker/tiering/rules/bucket_tasks.h"
 #include "broker/tiering/rules/limits.h"
 #include "broker/tiering/service/log_comparison.h"
 #include "broker/tiering/service/rollback_detection.h"
@@ -142,11 +143,12 @@ ObjectResult<std::string> find_upload_conflict(const RemoteJob& job, const Manif
 }
 
 /// Retention in a full bucket deletes the first objects without storing a new manifest.
-ObjectResult<> note_missing_first_objects(const RemoteJob& job, LaterUploads& uploads) {
+ObjectResult<> note_missing_first_objects(const RemoteJob& job, LaterUploads& uploads, storage::Offset limit) {
   const storage::Offset start = std::max(uploads.own.start, uploads.later.start);
+  if (limit <= start) return {};
   const auto is_retained = [start](const ObjectName& name) { return name.end > start; };
   TRY(const std::vector<FoundObject> found, find_objects(job.store, uploads.folder, is_retained));
-  const storage::Offset end = found.empty() ? uploads.later.end : std::min(found.front().name.begin, uploads.later.end);
+  const storage::Offset end = found.empty() ? limit : std::min(found.front().name.begin, limit);
   if (end > start) uploads.missing_end = end;
   return {};
 }
@@ -171,7 +173,7 @@ ObjectResult<> examine_later_manifest(const RemoteJob& job, const MetadataImage&
   TRY(const std::vector<ManifestEntry> objects, objects_of(tree));
   uploads.later.gap_end = last_gap_end(tree.root->start, objects);
   TRY(uploads.reason, find_upload_conflict(job, tree, uploads));
-  return note_missing_first_objects(job, uploads);
+  return note_missing_first_objects(job, uploads, uploads.later.end);
 }
 
 /// Finds later uploads whose manifests are lost. Objects that are only one step ahead may be left from a crash.
@@ -212,7 +214,11 @@ ObjectResult<> survey_later_uploads(const RemoteJob& job, const MetadataImage& i
   TRY_DO(survey_later_objects(job, image, uploads));
   if (uploads.writers.empty()) {
     uploads.relation = UploadRelation::kNone;
-    return {};
+    if (image.clustered() || !uploads.has_own_manifest) return {};
+    // What is still local is uploaded again. An offline partition cannot tell.
+    const ObjectResult<LocalLogSample> local = sample_local_log(job, uploads, storage::Offset{0});
+    if (local.has_error()) return {};
+    return note_missing_first_objects(job, uploads, std::min(local->start, uploads.own.end));
   }
   const storage::Offset objects_end = uploads.later.end;
   if (ObjectResult<> examined = examine_later_manifest(job, image, uploads); examined.has_error()) {
@@ -262,6 +268,26 @@ Outcome<std::vector<LaterUploads>> find_later_uploads(const RemoteJob& job, cons
                                  results[number].error().message)};
   }
   return partitions;
+}
+
+ObjectResult<std::set<WriterId>> find_writers_of_ended_generations(const RemoteJob& job, const MetadataImage& image) {
+  std::set<WriterId> writers;
+  for (const auto& ended : image.tiering->ended) {
+    if (ended->topic.unset()) continue;
+    const auto add_writers = [&](const std::vector<ListedObject>& objects) -> ObjectResult<> {
+      for (const ListedObject& object : objects) {
+        const std::optional<ObjectName> name = parse_object_name(object.key);
+        if (!name || name->kind != ObjectName::Kind::kManifest || is_running_writer(image, name->upload.writer))
+          continue;
+        if (!find_suspects({&name->upload, 1}, {.sequence = ended->sequence_max}, image.tiering->writers).empty())
+          writers.insert(name->upload.writer);
+      }
+      return {};
+    };
+    const std::string folder = generation_folder(job.cluster_id, ended->topic, ended->generation);
+    TRY_DO(for_each_listed_page(job.store, folder, add_writers));
+  }
+  return writers;
 }
 
 RemotePartition continued_state(const LaterUploads& uploads) {

@@ -40,9 +40,12 @@ struct LaterUploads {
   bool has_own_manifest = false;
   std::vector<WriterId> writers = {};
   std::set<WriterId> continued_writers = {};        // of the uploads that an interrupted adoption has already continued
-  std::optional<storage::Offset> missing_end = {};  // the bucket lacks the first objects of `later`, up to here
+  std::optional<storage::Offset> missing_end = {};  // the bucket lacks the first objects, up to here
   bool replaces_markers = false;  // the local log ends in markers that may contradict them, and restarts at their end
 };
+
+/// The writers that would stop the purge of a deleted topic's objects. It blocks.
+ObjectResult<std::set<WriterId>> find_writers_of_ended_generations(const RemoteJob& job, const MetadataImage& image);
 
 /// Whether a running broker of this cluster has this writer id.
 bool is_running_writer(const MetadataImage& image, WriterId writer);

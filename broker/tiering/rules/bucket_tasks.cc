@@ -9,18 +9,6 @@
 namespace braid::broker {
 namespace {
 
-using ListedPageVisitor = std::function<ObjectResult<>(const std::vector<ListedObject>&)>;
-
-ObjectResult<> for_each_listed_page(ObjectStore& store, const std::string& folder, const ListedPageVisitor& visit) {
-  ObjectQuery query{.prefix = folder};
-  do {
-    TRY(ObjectPage page, store.list(query));
-    TRY_DO(visit(page.objects));
-    query.continuation = std::move(page.continuation);
-  } while (!query.continuation.empty());
-  return {};
-}
-
 ObjectResult<std::vector<UploadId>> look_in_folder(const BucketPlace& place, const std::string& folder,
                                                    const UploadId& committed) {
   std::vector<UploadId> suspects;
@@ -142,6 +130,16 @@ void check_sweep_may_delete(const ObjectName& name, const RemotePartition& state
 }
 
 }  // namespace
+
+ObjectResult<> for_each_listed_page(ObjectStore& store, const std::string& folder, const ListedPageVisitor& visit) {
+  ObjectQuery query{.prefix = folder};
+  do {
+    TRY(ObjectPage page, store.list(query));
+    TRY_DO(visit(page.objects));
+    query.continuation = std::move(page.continuation);
+  } while (!query.continuation.empty());
+  return {};
+}
 
 ObjectResult<std::vector<UploadId>> look_for_suspects(const BucketPlace& place, const UploadId& committed) {
   return look_in_folder(place, manifests_folder(place.folder), committed);

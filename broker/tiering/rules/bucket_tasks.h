@@ -14,6 +14,11 @@
 /// nothing.
 namespace braid::broker {
 
+using ListedPageVisitor = std::function<ObjectResult<>(const std::vector<ListedObject>&)>;
+
+/// Lists a folder and its subfolders, with one page in memory at a time.
+ObjectResult<> for_each_listed_page(ObjectStore& store, const std::string& folder, const ListedPageVisitor& visit);
+
 /// Where a task works, and whom it trusts.
 struct BucketPlace {
   ObjectStore& store;
