@@ -20,7 +20,7 @@ from harness.broker import PROGRAM, Broker
 GUIDE = pathlib.Path(__file__).resolve().parents[2] / "docs/guides/testing.md"
 ISOLATED = ["unshare", "--map-root-user", "--net"]
 DEFAULTS = {"listeners": None, "log.dirs": None, "http.listener": None}
-FIRST, SECOND, MAPPED, CLOSED = 9092, 19092, 29092, 39092
+FIRST, SECOND, MAPPED, CLOSED = 9092, 19092, 29092, 29093  # below the ports that the kernel gives to outgoing connections
 
 
 class WhichBroker(CliCase):
