@@ -11,6 +11,7 @@ import tempfile
 import unittest
 
 from harness.broker import PATIENCE_SECONDS, PROGRAM, Broker, eventually, run
+from harness.server_process import pause_process
 
 TINY = ("--seconds", "0.02", "--bytes", "4MiB", "--override", "commitlog.tail.bytes=1048576")
 DESIGNS = ("commitlog", "partition", "shared-log")
@@ -210,7 +211,7 @@ class Disruptions(CompareTest):
         self.addCleanup(process.kill)
         self.assertTrue(any(b"create (ms)" in line for line in process.stderr))
         eventually((self.out / "report.html").exists, "the first report")
-        process.send_signal(signal.SIGSTOP)
+        pause_process(process)
         brokers = brokers_of(process)
         process.send_signal(signal.SIGCONT)
         self.assertEqual(brokers.keys(), set(DESIGNS))

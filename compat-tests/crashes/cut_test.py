@@ -10,11 +10,11 @@ import contextlib
 import os
 import pathlib
 import shutil
-import signal
 import subprocess
 import sys
 import tempfile
 
+from harness.server_process import pause_process
 from judge import FULL, Load, check, missing, new_random
 
 CUTS = 30 if FULL else 4
@@ -54,7 +54,7 @@ def cut_once(folder, chance, mode, journal, seconds_max=SECONDS_MAX):
         try:
             load.run_for(chance.uniform(0.05, seconds_max))
         finally:
-            load.process.send_signal(signal.SIGSTOP)
+            pause_process(load.process)
             # What it said before it stopped is read to the end once it is dead: it says nothing more in between.
             subprocess.run(["cp", "--sparse=always", image, copy], check=True)
             acked = load.kill()

@@ -26,7 +26,7 @@ from harness.broker import PATIENCE_SECONDS, PROGRAM, Broker, eventually, run
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
 from harness.records_on_the_wire import record_batch
-from harness.server_process import HOST, clean_environment, wait_until
+from harness.server_process import HOST, clean_environment, pause_process, wait_until
 from harness.share_calls import progress, set_start_offsets
 from harness.tiered_topics import TIERED, bucket_files, remote, tiering_settings
 from harness.transaction_calls import GROUP, Producer, Session
@@ -191,8 +191,7 @@ class Restore(unittest.TestCase):
             admin = Admin(source.port)
             self.assertEqual(admin.create("payments", 1, configs=TIERED), 0)
             eventually(lambda: saved_ends(source.port) == [0], "the topic in the catalog")
-            source.process.send_signal(signal.SIGSTOP)
-            os.waitpid(source.process.pid, os.WUNTRACED)
+            pause_process(source.process)
             shutil.copytree(catalog, earlier)
             source.process.send_signal(signal.SIGCONT)
             self.assertEqual(admin.grow("payments", 3), 0)

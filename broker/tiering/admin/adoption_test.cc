@@ -254,6 +254,24 @@ TEST_P(AdoptionOnBackup, UploadsWhoseWriterHasExpiredTheCommittedOnesContinueOnc
   EXPECT_TRUE(mentions(adopt(), R"("start_offset":10,"end_offset":15,"action":"continue")"));
 }
 
+// Retention in a full bucket deletes objects that the last manifest still lists.
+TEST_P(AdoptionOnBackup, UploadsWithoutTheObjectsOfTheLocalRecordsContinueOnceThoseAreDeleted) {
+  resume_uploads();
+  ASSERT_TRUE(tiered.uploads_all());
+  const std::vector<ManifestEntry> expired = tiered.objects();
+  upload_separately(2);
+  tiered.restart_on_backup();
+  ASSERT_TRUE(stops());
+  for (const ManifestEntry& each : expired) tiered.bucket().erase(key_in_folder(tiered.folder(), each.name()));
+  EXPECT_TRUE(mentions(adopt(), "if the records below offset 12 have expired, delete them to continue"));
+  EXPECT_EQ(tiered.partition().view().start.value, 10) << "the local records may be the only copy";
+  tiered.partition().request_start(storage::Offset{12});
+  ASSERT_TRUE(tiered.eventually([&] { return tiered.remote().start.value == 12; }));
+  const RemoteResponse response = adopt();
+  EXPECT_TRUE(mentions(response, R"("start_offset":12,"end_offset":14,"action":"continue")"));
+  EXPECT_FALSE(mentions(response, "are missing"));
+}
+
 TEST_P(AdoptionOnBackup, ACatalogThatIsReplacedWhileItIsReadIsListedAgain) {
   tiered.create({}, "u");
   tiered.back_up();

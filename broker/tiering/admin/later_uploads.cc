@@ -111,6 +111,12 @@ ObjectResult<std::string> compare_with_uploads(const RemoteJob& job, const Manif
   TRY(const LocalLogSample local, sample_local_log(job, uploads, end));
   if (end <= uploads.own.end || (local.start == local.end && local.end == end)) return std::string();
   if (end <= tree.root->start) return expired_records_reason(end);
+  // They may be lost instead, and then the local records are the only copy.
+  if (uploads.missing_end && end <= *uploads.missing_end)
+    return fmt::format(
+        "the objects to compare the local log with are missing, as after retention in a full bucket; if the records "
+        "below offset {} have expired, delete them to continue",
+        end.value);
   TRY(const bool is_same, has_same_batch(job.store, tree, storage::Offset{end.value - 1}, local.batch));
   return std::string(is_same ? "" : "the local log has other records at these offsets");
 }
@@ -172,8 +178,9 @@ ObjectResult<> examine_later_manifest(const RemoteJob& job, const MetadataImage&
   }
   TRY(const std::vector<ManifestEntry> objects, objects_of(tree));
   uploads.later.gap_end = last_gap_end(tree.root->start, objects);
+  TRY_DO(note_missing_first_objects(job, uploads, uploads.later.end));
   TRY(uploads.reason, find_upload_conflict(job, tree, uploads));
-  return note_missing_first_objects(job, uploads, uploads.later.end);
+  return {};
 }
 
 /// Finds later uploads whose manifests are lost. Objects that are only one step ahead may be left from a crash.
@@ -215,10 +222,10 @@ ObjectResult<> survey_later_uploads(const RemoteJob& job, const MetadataImage& i
   if (uploads.writers.empty()) {
     uploads.relation = UploadRelation::kNone;
     if (image.clustered() || !uploads.has_own_manifest) return {};
-    // What is still local is uploaded again. An offline partition cannot tell.
+    // What is still local is uploaded again, unless the partition is offline.
     const ObjectResult<LocalLogSample> local = sample_local_log(job, uploads, storage::Offset{0});
-    if (local.has_error()) return {};
-    return note_missing_first_objects(job, uploads, std::min(local->start, uploads.own.end));
+    const storage::Offset limit = local.has_value() ? std::min(local->start, uploads.own.end) : uploads.own.end;
+    return note_missing_first_objects(job, uploads, limit);
   }
   const storage::Offset objects_end = uploads.later.end;
   if (ObjectResult<> examined = examine_later_manifest(job, image, uploads); examined.has_error()) {
@@ -233,6 +240,23 @@ ObjectResult<> survey_later_uploads(const RemoteJob& job, const MetadataImage& i
   if (uploads.relation == UploadRelation::kContinues && !uploads.reason.empty())
     uploads.relation = UploadRelation::kConflicts;
   return {};
+}
+
+ObjectResult<std::set<WriterId>> find_writers_of_generation(const RemoteJob& job, const MetadataImage& image,
+                                                            const EndedGeneration& ended) {
+  std::set<WriterId> writers;
+  const auto add_writers = [&](const std::vector<ListedObject>& objects) -> ObjectResult<> {
+    for (const ListedObject& object : objects) {
+      const std::optional<ObjectName> name = parse_object_name(object.key);
+      if (!name || name->kind != ObjectName::Kind::kManifest || is_running_writer(image, name->upload.writer)) continue;
+      if (!find_suspects({&name->upload, 1}, {.sequence = ended.sequence_max}, image.tiering->writers).empty())
+        writers.insert(name->upload.writer);
+    }
+    return {};
+  };
+  const std::string folder = generation_folder(job.cluster_id, ended.topic, ended.generation);
+  TRY_DO(for_each_listed_page(job.store, folder, add_writers));
+  return writers;
 }
 
 }  // namespace
@@ -271,21 +295,19 @@ Outcome<std::vector<LaterUploads>> find_later_uploads(const RemoteJob& job, cons
 }
 
 ObjectResult<std::set<WriterId>> find_writers_of_ended_generations(const RemoteJob& job, const MetadataImage& image) {
+  std::vector<const EndedGeneration*> generations;
+  for (const auto& ended : image.tiering->ended)
+    if (!ended->topic.unset()) generations.push_back(&*ended);
   std::set<WriterId> writers;
-  for (const auto& ended : image.tiering->ended) {
-    if (ended->topic.unset()) continue;
-    const auto add_writers = [&](const std::vector<ListedObject>& objects) -> ObjectResult<> {
-      for (const ListedObject& object : objects) {
-        const std::optional<ObjectName> name = parse_object_name(object.key);
-        if (!name || name->kind != ObjectName::Kind::kManifest || is_running_writer(image, name->upload.writer))
-          continue;
-        if (!find_suspects({&name->upload, 1}, {.sequence = ended->sequence_max}, image.tiering->writers).empty())
-          writers.insert(name->upload.writer);
-      }
-      return {};
-    };
-    const std::string folder = generation_folder(job.cluster_id, ended->topic, ended->generation);
-    TRY_DO(for_each_listed_page(job.store, folder, add_writers));
+  if (generations.empty()) return writers;
+  job.progress.begin_stage("listing", 0);
+  std::vector<ObjectResult<std::set<WriterId>>> results(generations.size(), writers);
+  for_each_on_threads(generations.size(), job.threads, [&](std::size_t number) {
+    results[number] = find_writers_of_generation(job, image, *generations[number]);
+  });
+  for (ObjectResult<std::set<WriterId>>& result : results) {
+    TRY(std::set<WriterId> found, std::move(result));
+    writers.merge(found);
   }
   return writers;
 }

@@ -44,7 +44,8 @@ struct LaterUploads {
   bool replaces_markers = false;  // the local log ends in markers that may contradict them, and restarts at their end
 };
 
-/// The writers that would stop the purge of a deleted topic's objects. It blocks.
+/// The writers of the manifests that would stop the purge of an ended generation, such as a deleted topic's. Unless
+/// they are adopted too, the purge would stop all uploads again. It lists every object that has not been purged yet.
 ObjectResult<std::set<WriterId>> find_writers_of_ended_generations(const RemoteJob& job, const MetadataImage& image);
 
 /// Whether a running broker of this cluster has this writer id.
