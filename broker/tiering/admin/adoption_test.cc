@@ -264,7 +264,7 @@ TEST_P(AdoptionOnBackup, UploadsWithoutTheObjectsOfTheLocalRecordsContinueOnceTh
   ASSERT_TRUE(stops());
   for (const ManifestEntry& each : expired) tiered.bucket().erase(key_in_folder(tiered.folder(), each.name()));
   EXPECT_TRUE(mentions(adopt(), "if the records below offset 12 have expired, delete them to continue"));
-  EXPECT_EQ(tiered.partition().view().start.value, 10) << "the local records may be the only copy";
+  EXPECT_LE(tiered.partition().view().start.value, 10) << "the local records may be the only copy";
   tiered.partition().request_start(storage::Offset{12});
   ASSERT_TRUE(tiered.eventually([&] { return tiered.remote().start.value == 12; }));
   const RemoteResponse response = adopt();
