@@ -11,7 +11,7 @@ import time
 import confluent_kafka
 
 from harness.broker import PATIENCE_SECONDS, eventually
-from harness.transaction_calls import ABORTABLE, FENCED, INVALID_STATE, OLD_EPOCH, Producer, Refused, Session
+from harness.transaction_calls import ABORTABLE, FENCED, INVALID_STATE, OLD_EPOCH, UNKNOWN_MAPPING, Producer, Refused, Session
 from transaction_rules import INPUT, OUTPUT, Poll, Transaction, TransactionHistory
 
 PARTITIONS = 3
@@ -19,6 +19,14 @@ ALL = list(itertools.product((INPUT, OUTPUT), range(PARTITIONS)))
 GROUP = "copiers"
 PATIENT_MS = 600_000
 ABANDONED_IDS = 1000  # the soak erases files twice a second, and each time the brokers rewrite the state of every id
+NEARLY_EXHAUSTED_EPOCH = 30_000  # of 32,767; a rival uses at most the rest while a request is retried
+
+
+def check_id_was_rotated(producer: Producer) -> None:
+    """As on Kafka, a fenced instance gets INVALID_PRODUCER_ID_MAPPING once its rival has used up the producer id's epochs."""
+    current = producer.session.describe(producer.name)
+    is_rotated = current["producer_id"] != producer.id and current["producer_epoch"] < NEARLY_EXHAUSTED_EPOCH <= producer.epoch
+    assert is_rotated, f"INVALID_PRODUCER_ID_MAPPING for {producer.identity()}, whose state is {current}"
 
 
 def await_end(session: Session, name: str) -> None:
@@ -106,8 +114,10 @@ class Workload:
                         self._end(transaction, chance.random() < 0.75, producer.end)
                         self.retried_ends += session.retries > retries
             except Refused as refusal:
-                if name != "copier" or refusal.code not in (OLD_EPOCH, INVALID_STATE, FENCED):
+                if name != "copier" or refusal.code not in (OLD_EPOCH, INVALID_STATE, FENCED, UNKNOWN_MAPPING):
                     raise
+                if refusal.code == UNKNOWN_MAPPING:
+                    check_id_was_rotated(producer)
                 commits = self._commits[name]
                 while self._commits[name] < commits + 2 and time.monotonic() < instance[1] + 10 and not self._stop.wait(0.1):
                     pass  # the rival makes some progress before it is fenced in turn
