@@ -181,10 +181,14 @@ class Adoption {
 
   void note_missing_objects(const LaterUploads& uploads) {
     if (!uploads.missing_end) return;
-    missing_objects_.push_back(fmt::format(
-        "{}-{}: the objects below offset {} are missing, as after retention in a full bucket. "
-        "If `braid remote verify` keeps naming them, delete those records, because consumers cannot pass them",
-        uploads.name, uploads.own.index, uploads.missing_end->value));
+    const char* const advice =
+        uploads.is_offline
+            ? "The partition is offline, and its local log may hold those records. Bring it online, and repeat this "
+              "command"
+            : "If `braid remote verify` keeps naming them, delete those records, because consumers cannot pass them";
+    missing_objects_.push_back(
+        fmt::format("{}-{}: the objects below offset {} are missing, as after retention in a full bucket. {}",
+                    uploads.name, uploads.own.index, uploads.missing_end->value, advice));
   }
 
   /// Only a broker that has the partition can tell that the local log and the remaining objects cover it.

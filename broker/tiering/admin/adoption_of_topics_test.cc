@@ -1,4 +1,5 @@
 // `braid remote adopt` and the topics, partitions and generations that a backup lacks.
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -148,6 +149,32 @@ TEST_P(AdoptionOfLaterTopics, AWriterThatHasUploadedOnlyToADeletedTopicIsAdopted
   const RemoteResponse response = adopt();
   ASSERT_EQ(response.report.tables.at("adopted_writers").as_array().size(), 2U) << report_text(response);
   EXPECT_TRUE(tiered.eventually([&] { return tiered.bucket().keys(folder).empty(); }));
+}
+
+TEST_P(AdoptionOfLaterTopics, TheWritersOfSeveralDeletedTopicsAreAllAdopted) {
+  const std::vector<std::string> names{"first", "second", "third"};
+  ASSERT_TRUE(tiered.alter({{"remote.log.copy.disable", "true"}}).ok());
+  for (const std::string& name : names) {
+    tiered.create({}, name);
+    tiered.append(1, 20, name);
+    ASSERT_TRUE(tiered.uploads_all(name));
+  }
+  ASSERT_TRUE(tiered.saves_topics());
+  tiered.back_up();
+  std::vector<WriterId> writers;
+  for (const std::string& name : names) {
+    tiered.restart();
+    tiered.append(1, 20, name);
+    ASSERT_TRUE(tiered.uploads_all(name));
+    writers.push_back(tiered.remote(name).manifest.writer);
+  }
+  for (const std::string& key : tiered.bucket().keys(""))
+    if (key.ends_with(".catalog")) tiered.bucket().erase(key);
+  tiered.restart_on_backup();
+  ASSERT_TRUE(stops());
+  for (const std::string& name : names) tiered.commit({record_of_removal(topic_of(tiered.node(), name)->id)});
+  const RemoteResponse response = adopt();
+  for (const WriterId writer : writers) EXPECT_TRUE(mentions(response, fmt::format("{:016x}", writer)));
 }
 
 TEST_P(AdoptionOfLaterTopics, LaterTopicsAndPartitionsAreNamedAndCanBeKept) {

@@ -107,6 +107,21 @@ TEST_P(AdoptionOnBackup, WarnsOfMissingFirstObjectsWithoutLaterUploadsUnlessThey
   EXPECT_TRUE(mentions(adopt(), fmt::format("warning: t-0: the objects below offset {} are missing", first.end.value)));
 }
 
+TEST_P(AdoptionOnBackup, DoesNotAdviseDeletingTheRecordsOfAnOfflinePartition) {
+  TieredNode two_disks({{"storage.layout", GetParam()}, {"log.dirs", "/a,/b"}, {"cordoned.log.dirs", "/a"}});
+  two_disks.create();
+  two_disks.append(1);
+  ASSERT_TRUE(two_disks.uploads_all() && two_disks.saves_topics());
+  const std::string key = key_in_folder(two_disks.folder(), two_disks.objects().front().name());
+  two_disks.volumes().set_reachable("/b", false);
+  two_disks.restart();
+  two_disks.bucket().erase(key);
+  const RemoteResponse response = run_job(two_disks, {.action = Action::kAdopt, .is_dry_run = true});
+  EXPECT_TRUE(mentions(response, "t-0: the objects below offset 1 are missing"));
+  EXPECT_TRUE(mentions(response, "Bring it online"));
+  EXPECT_FALSE(mentions(response, "delete those records"));
+}
+
 TEST_P(AdoptionOnBackup, AContinuedLogKeepsTheSequenceOfASchedulerAndOfNoOtherProducer) {
   const protocol::Uuid schedule = create_topic(tiered.node(), "later", 1, {{"schedule.target", "t"}});
   const protocol::Bytes idempotent =
@@ -263,13 +278,30 @@ TEST_P(AdoptionOnBackup, UploadsWithoutTheObjectsOfTheLocalRecordsContinueOnceTh
   tiered.restart_on_backup();
   ASSERT_TRUE(stops());
   for (const ManifestEntry& each : expired) tiered.bucket().erase(key_in_folder(tiered.folder(), each.name()));
-  EXPECT_TRUE(mentions(adopt(), "if the records below offset 12 have expired, delete them to continue"));
+  EXPECT_TRUE(mentions(adopt(), "if the records below offset 12 have expired and no other cluster"));
   EXPECT_LE(tiered.partition().view().start.value, 10) << "the local records may be the only copy";
   tiered.partition().request_start(storage::Offset{12});
   ASSERT_TRUE(tiered.eventually([&] { return tiered.remote().start.value == 12; }));
   const RemoteResponse response = adopt();
   EXPECT_TRUE(mentions(response, R"("start_offset":12,"end_offset":14,"action":"continue")"));
   EXPECT_FALSE(mentions(response, "are missing"));
+}
+
+TEST_P(AdoptionOnBackup, DiscardingUploadsWithoutTheObjectsOfTheLocalRecordsKeepsThoseRecords) {
+  resume_uploads();
+  ASSERT_TRUE(tiered.uploads_all());
+  const std::vector<ManifestEntry> lost = tiered.objects();
+  upload_separately(2);
+  tiered.restart_on_backup();
+  ASSERT_TRUE(stops());
+  for (const ManifestEntry& each : lost) tiered.bucket().erase(key_in_folder(tiered.folder(), each.name()));
+  EXPECT_TRUE(mentions(adopt(), "or discard the uploads, which keeps the local log"));
+  ASSERT_TRUE(mentions(adopt(Discard::kConflicting), R"("action":"discard")"));
+  resume_uploads();
+  ASSERT_TRUE(tiered.uploads_all());
+  const ManifestEntry last = tiered.objects().back();
+  EXPECT_EQ(last.end.value, 12);
+  EXPECT_TRUE(tiered.bucket().find(key_in_folder(tiered.folder(), last.name())).has_value());
 }
 
 TEST_P(AdoptionOnBackup, ACatalogThatIsReplacedWhileItIsReadIsListedAgain) {

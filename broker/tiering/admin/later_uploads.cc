@@ -115,7 +115,8 @@ ObjectResult<std::string> compare_with_uploads(const RemoteJob& job, const Manif
   if (uploads.missing_end && end <= *uploads.missing_end)
     return fmt::format(
         "the objects to compare the local log with are missing, as after retention in a full bucket; if the records "
-        "below offset {} have expired, delete them to continue",
+        "below offset {} have expired and no other cluster made these uploads, delete them to continue. Otherwise copy "
+        "the objects back, or discard the uploads, which keeps the local log",
         end.value);
   TRY(const bool is_same, has_same_batch(job.store, tree, storage::Offset{end.value - 1}, local.batch));
   return std::string(is_same ? "" : "the local log has other records at these offsets");
@@ -224,7 +225,8 @@ ObjectResult<> survey_later_uploads(const RemoteJob& job, const MetadataImage& i
     if (image.clustered() || !uploads.has_own_manifest) return {};
     // What is still local is uploaded again, unless the partition is offline.
     const ObjectResult<LocalLogSample> local = sample_local_log(job, uploads, storage::Offset{0});
-    const storage::Offset limit = local.has_value() ? std::min(local->start, uploads.own.end) : uploads.own.end;
+    uploads.is_offline = local.has_error();
+    const storage::Offset limit = uploads.is_offline ? uploads.own.end : std::min(local->start, uploads.own.end);
     return note_missing_first_objects(job, uploads, limit);
   }
   const storage::Offset objects_end = uploads.later.end;

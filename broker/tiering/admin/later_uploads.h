@@ -41,6 +41,7 @@ struct LaterUploads {
   std::vector<WriterId> writers = {};
   std::set<WriterId> continued_writers = {};        // of the uploads that an interrupted adoption has already continued
   std::optional<storage::Offset> missing_end = {};  // the bucket lacks the first objects, up to here
+  bool is_offline = false;        // so it is unknown whether the local log has the records of the missing objects
   bool replaces_markers = false;  // the local log ends in markers that may contradict them, and restarts at their end
 };
 
