@@ -171,6 +171,7 @@ class Adoption {
       writers_.insert(each.writers.begin(), each.writers.end());
       const AdoptionAction action = choose_adoption_action(each.relation, job_.request.discard);
       if (action == AdoptionAction::kContinue) note_missing_objects(each);
+      if (action == AdoptionAction::kDiscard) note_deleted_objects(each);
       steps_.push_back({std::move(each), action});
     }
     TRY(std::set<WriterId> of_ended, to_outcome(find_writers_of_ended_generations(job_, *image_)));
@@ -189,6 +190,16 @@ class Adoption {
     missing_objects_.push_back(
         fmt::format("{}-{}: the objects below offset {} are missing, as after retention in a full bucket. {}",
                     uploads.name, uploads.own.index, uploads.missing_end->value, advice));
+  }
+
+  /// See supersede_uploads().
+  void note_deleted_objects(const LaterUploads& uploads) {
+    const storage::Offset end = std::min(uploads.later.start, uploads.own.end);
+    if (uploads.has_own_manifest || end <= uploads.own.start) return;
+    missing_objects_.push_back(
+        fmt::format("{}-{}: another writer has deleted the objects below offset {}. Only those of their records that "
+                    "this broker has in its local log are kept",
+                    uploads.name, uploads.own.index, end.value));
   }
 
   /// Only a broker that has the partition can tell that the local log and the remaining objects cover it.

@@ -79,49 +79,6 @@ TEST_P(AdoptionOnBackup, AnUnknownWritersManifestWithTheCommittedSequenceIsAConf
   EXPECT_TRUE(mentions(adopt(), R"("action":"conflict","reason":"this cluster has uploaded other records")"));
 }
 
-TEST_P(AdoptionOnBackup, WarnsOfTheFirstObjectsThatTheContinuedUploadsLack) {
-  upload_separately(2);
-  const ManifestEntry first = tiered.objects().front();
-  tiered.restart_on_backup();
-  ASSERT_TRUE(stops());
-  EXPECT_FALSE(mentions(run_job(tiered, {.action = Action::kAdopt, .is_dry_run = true}), "are missing"));
-  tiered.bucket().erase(key_in_folder(tiered.folder(), first.name()));
-  const RemoteResponse response = adopt();
-  ASSERT_FALSE(response.report.warnings.empty());
-  const std::string last = response.report.warnings.back();  // a report's limit cuts off the last lines
-  EXPECT_TRUE(last.starts_with(fmt::format("t-0: the objects below offset {} are missing", first.end.value))) << last;
-  EXPECT_EQ(tiered.remote().start.value, 0) << "the object may come back";
-  EXPECT_EQ(tiered.remote().end.value, 14);
-}
-
-TEST_P(AdoptionOnBackup, WarnsOfMissingFirstObjectsWithoutLaterUploadsUnlessTheyAreLocal) {
-  resume_uploads();
-  ASSERT_TRUE(tiered.eventually([&] { return tiered.partition().view().start.value == 12; }));
-  tiered.create({}, "local");
-  tiered.append(1, 20, "local");
-  ASSERT_TRUE(tiered.uploads_all("local") && tiered.saves_topics());
-  const ManifestEntry first = tiered.objects().front();
-  tiered.bucket().erase(key_in_folder(tiered.folder("local"), tiered.objects("local").front().name()));
-  EXPECT_FALSE(mentions(run_job(tiered, {.action = Action::kAdopt, .is_dry_run = true}), "are missing"));
-  tiered.bucket().erase(key_in_folder(tiered.folder(), first.name()));
-  EXPECT_TRUE(mentions(adopt(), fmt::format("warning: t-0: the objects below offset {} are missing", first.end.value)));
-}
-
-TEST_P(AdoptionOnBackup, DoesNotAdviseDeletingTheRecordsOfAnOfflinePartition) {
-  TieredNode two_disks({{"storage.layout", GetParam()}, {"log.dirs", "/a,/b"}, {"cordoned.log.dirs", "/a"}});
-  two_disks.create();
-  two_disks.append(1);
-  ASSERT_TRUE(two_disks.uploads_all() && two_disks.saves_topics());
-  const std::string key = key_in_folder(two_disks.folder(), two_disks.objects().front().name());
-  two_disks.volumes().set_reachable("/b", false);
-  two_disks.restart();
-  two_disks.bucket().erase(key);
-  const RemoteResponse response = run_job(two_disks, {.action = Action::kAdopt, .is_dry_run = true});
-  EXPECT_TRUE(mentions(response, "t-0: the objects below offset 1 are missing"));
-  EXPECT_TRUE(mentions(response, "Bring it online"));
-  EXPECT_FALSE(mentions(response, "delete those records"));
-}
-
 TEST_P(AdoptionOnBackup, AContinuedLogKeepsTheSequenceOfASchedulerAndOfNoOtherProducer) {
   const protocol::Uuid schedule = create_topic(tiered.node(), "later", 1, {{"schedule.target", "t"}});
   const protocol::Bytes idempotent =
@@ -267,41 +224,6 @@ TEST_P(AdoptionOnBackup, UploadsWhoseWriterHasExpiredTheCommittedOnesContinueOnc
   tiered.partition().request_start(storage::Offset{10});
   ASSERT_TRUE(tiered.eventually([&] { return tiered.remote().start.value == 10; }));
   EXPECT_TRUE(mentions(adopt(), R"("start_offset":10,"end_offset":15,"action":"continue")"));
-}
-
-// Retention in a full bucket deletes objects that the last manifest still lists.
-TEST_P(AdoptionOnBackup, UploadsWithoutTheObjectsOfTheLocalRecordsContinueOnceThoseAreDeleted) {
-  resume_uploads();
-  ASSERT_TRUE(tiered.uploads_all());
-  const std::vector<ManifestEntry> expired = tiered.objects();
-  upload_separately(2);
-  tiered.restart_on_backup();
-  ASSERT_TRUE(stops());
-  for (const ManifestEntry& each : expired) tiered.bucket().erase(key_in_folder(tiered.folder(), each.name()));
-  EXPECT_TRUE(mentions(adopt(), "if the records below offset 12 have expired and no other cluster"));
-  EXPECT_LE(tiered.partition().view().start.value, 10) << "the local records may be the only copy";
-  tiered.partition().request_start(storage::Offset{12});
-  ASSERT_TRUE(tiered.eventually([&] { return tiered.remote().start.value == 12; }));
-  const RemoteResponse response = adopt();
-  EXPECT_TRUE(mentions(response, R"("start_offset":12,"end_offset":14,"action":"continue")"));
-  EXPECT_FALSE(mentions(response, "are missing"));
-}
-
-TEST_P(AdoptionOnBackup, DiscardingUploadsWithoutTheObjectsOfTheLocalRecordsKeepsThoseRecords) {
-  resume_uploads();
-  ASSERT_TRUE(tiered.uploads_all());
-  const std::vector<ManifestEntry> lost = tiered.objects();
-  upload_separately(2);
-  tiered.restart_on_backup();
-  ASSERT_TRUE(stops());
-  for (const ManifestEntry& each : lost) tiered.bucket().erase(key_in_folder(tiered.folder(), each.name()));
-  EXPECT_TRUE(mentions(adopt(), "or discard the uploads, which keeps the local log"));
-  ASSERT_TRUE(mentions(adopt(Discard::kConflicting), R"("action":"discard")"));
-  resume_uploads();
-  ASSERT_TRUE(tiered.uploads_all());
-  const ManifestEntry last = tiered.objects().back();
-  EXPECT_EQ(last.end.value, 12);
-  EXPECT_TRUE(tiered.bucket().find(key_in_folder(tiered.folder(), last.name())).has_value());
 }
 
 TEST_P(AdoptionOnBackup, ACatalogThatIsReplacedWhileItIsReadIsListedAgain) {

@@ -5,12 +5,14 @@
 #include <map>
 #include <optional>
 #include <span>
+#include <string_view>
 #include <utility>
 
 #include "broker/metadata/tiering_records.h"
 #include "broker/partition/remote/commit_rules.h"
 #include "broker/tiering/admin/limits.h"
 #include "broker/tiering/admin/restore_journal.h"
+#include "broker/tiering/format/object_reader.h"
 #include "broker/tiering/manifest/manifest_builder.h"
 #include "broker/tiering/manifest/recovery.h"
 #include "broker/tiering/manifest/stored_partition.h"
@@ -91,11 +93,20 @@ ObjectResult<Descent> find_descent(const LaterUploads& uploads, const ManifestTr
   return is_listed ? Descent::kDescends : Descent::kDiverges;
 }
 
+constexpr std::string_view kDeletionAdvice =
+    "delete them to continue, unless another cluster made these uploads, or the partition has had writes since the "
+    "backup was restored";
+
 std::string expired_records_reason(storage::Offset end) {
+  return fmt::format("the local records below offset {} have expired in the bucket; {}", end.value, kDeletionAdvice);
+}
+
+std::string lost_objects_reason(storage::Offset end) {
   return fmt::format(
-      "the local records below offset {} have expired in the bucket; delete them to continue, unless another cluster "
-      "made these uploads",
-      end.value);
+      "the objects of some local records are damaged or missing, and retention in a full bucket is one cause. If the "
+      "records below offset {} have expired, {}. Otherwise copy the objects back, or discard the uploads, which keeps "
+      "the local log",
+      end.value, kDeletionAdvice);
 }
 
 ObjectResult<LocalLogSample> sample_local_log(const RemoteJob& job, const LaterUploads& uploads,
@@ -112,14 +123,11 @@ ObjectResult<std::string> compare_with_uploads(const RemoteJob& job, const Manif
   if (end <= uploads.own.end || (local.start == local.end && local.end == end)) return std::string();
   if (end <= tree.root->start) return expired_records_reason(end);
   // They may be lost instead, and then the local records are the only copy.
-  if (uploads.missing_end && end <= *uploads.missing_end)
-    return fmt::format(
-        "the objects to compare the local log with are missing, as after retention in a full bucket; if the records "
-        "below offset {} have expired and no other cluster made these uploads, delete them to continue. Otherwise copy "
-        "the objects back, or discard the uploads, which keeps the local log",
-        end.value);
-  TRY(const bool is_same, has_same_batch(job.store, tree, storage::Offset{end.value - 1}, local.batch));
-  return std::string(is_same ? "" : "the local log has other records at these offsets");
+  if (uploads.missing_end && end <= *uploads.missing_end) return lost_objects_reason(end);
+  const ObjectResult<bool> is_same = has_same_batch(job.store, tree, storage::Offset{end.value - 1}, local.batch);
+  if (is_same.has_value()) return std::string(*is_same ? "" : "the local log has other records at these offsets");
+  if (is_object_loss(is_same.error())) return lost_objects_reason(end);
+  return is_same.error();
 }
 
 /// The offset from which the local log has only transaction markers that it has not uploaded.
@@ -147,6 +155,33 @@ ObjectResult<std::string> find_upload_conflict(const RemoteJob& job, const Manif
   if (uploads.replaces_markers)
     uploads.later.last_epoch = std::max(uploads.later.last_epoch, storage::LeaderEpoch{local.epoch.value + 1});
   return conflict;
+}
+
+/// A log that restarts at the end of the uploads drops its records, so their objects are read first, as for local
+/// retention. A dry run reads only their indexes. Returns why the log must not restart, or nothing.
+ObjectResult<std::string> check_objects_of_local_records(const RemoteJob& job, const ManifestTree& tree,
+                                                         const std::vector<ManifestEntry>& objects,
+                                                         const LaterUploads& uploads) {
+  if (uploads.local_end >= tree.root->end && !uploads.replaces_markers) return std::string();
+  TRY(const LocalLogSample local, sample_local_log(job, uploads, storage::Offset{0}));
+  const storage::Offset begin = std::max({local.start, uploads.own.start, tree.root->start});
+  const storage::Offset end = std::min(uploads.local_end, tree.root->end);
+  if (begin >= end) return std::string();
+  const std::vector<OffsetGap> gaps = find_gaps(objects, begin, end);
+  storage::Offset lost_end = gaps.empty() ? begin : std::min(gaps.back().end, end);
+  for (const ManifestEntry& object : objects) {
+    if (object.end <= lost_end || object.begin >= end) continue;
+    const std::string key = tree.key_of(object);
+    const auto read = [&]() -> ObjectResult<> {
+      if (!job.request.is_dry_run) return verify_object(job.store, key, object.summary());
+      TRY_DO(load_object_index(job.store, key, object.summary()));
+      return {};
+    }();
+    if (read.has_value()) continue;
+    if (!is_object_loss(read.error())) return read.error();
+    lost_end = std::min(object.end, end);
+  }
+  return lost_end > begin ? lost_objects_reason(lost_end) : std::string();
 }
 
 /// Retention in a full bucket deletes the first objects without storing a new manifest.
@@ -181,6 +216,8 @@ ObjectResult<> examine_later_manifest(const RemoteJob& job, const MetadataImage&
   uploads.later.gap_end = last_gap_end(tree.root->start, objects);
   TRY_DO(note_missing_first_objects(job, uploads, uploads.later.end));
   TRY(uploads.reason, find_upload_conflict(job, tree, uploads));
+  if (!uploads.reason.empty() || job.request.discard == RemoteRequest::Discard::kAll) return {};
+  TRY(uploads.reason, check_objects_of_local_records(job, tree, objects, uploads));
   return {};
 }
 
@@ -242,6 +279,18 @@ ObjectResult<> survey_later_uploads(const RemoteJob& job, const MetadataImage& i
   if (uploads.relation == UploadRelation::kContinues && !uploads.reason.empty())
     uploads.relation = UploadRelation::kConflicts;
   return {};
+}
+
+/// The other writer has deleted the records below `listed_start`, but those in the local log stay. A broker of a
+/// cluster may have no replica, and then cannot tell.
+ObjectResult<storage::Offset> start_with_local_records(const RemoteJob& job, const LaterUploads& uploads,
+                                                       storage::Offset listed_start) {
+  if (listed_start == uploads.own.start) return listed_start;
+  const ObjectResult<LocalLogSample> local = sample_local_log(job, uploads, storage::Offset{0});
+  if (local.has_value()) return std::clamp(local->start, uploads.own.start, listed_start);
+  const auto image = job.cluster.image();
+  if (image.has_value() && (*image)->clustered()) return listed_start;
+  return local.error();
 }
 
 ObjectResult<std::set<WriterId>> find_writers_of_generation(const RemoteJob& job, const MetadataImage& image,
@@ -348,7 +397,10 @@ ObjectResult<RemotePartition> supersede_uploads(const RemoteJob& job, const Late
       return object_error(ObjectErrorCause::kNotFound, "read", manifest_key(uploads.folder, own.manifest),
                           fmt::format("it is lost; delete the records below offset {} to continue", own.end.value));
   }
+  const storage::Offset listed_start = head.start;
+  TRY(head.start, start_with_local_records(job, uploads, listed_start));
   TRY(RemotePartition state, store_manifest_of(job.store, uploads.folder, own.index, head, objects));
+  state.gap_end = last_gap_end(listed_start, objects);  // the leader uploads the records below it again
   state.swept_start = own.swept_start;
   state.swept_sequence = std::min(own.swept_sequence, head.upload.sequence - kManifestsPerSweep);  // one is due at once
   return state;
