@@ -1,12 +1,19 @@
 """The wall clock is set wrong while the broker runs, and right again: nobody is expelled, and nothing is forgotten."""
 
+import contextlib
+import pathlib
+import tempfile
 import time
 import unittest
 
 from harness.broker import Broker
+from harness.cluster_admin import Admin
 from harness.faults import Faults
 from harness.group_calls import GroupClient
 from harness.records_on_the_wire import create_topic, fetch, produce, record_batch
+from harness.server_process import HOST, reserve_port
+from harness.tiered_topics import TIERED, await_remote_only, tiering_settings
+from harness.transaction_calls import Session
 
 TEN_YEARS = 10 * 365 * 86_400
 MINUTE_MS = 60_000
@@ -14,6 +21,16 @@ EXPIRES_EVERY_MS = 20
 # Offsets and producers may be silent for a minute.
 SETTINGS = {"offsets.retention.minutes": "1", "offsets.retention.check.interval.ms": str(EXPIRES_EVERY_MS),
             "producer.id.expiration.ms": str(MINUTE_MS), "group.initial.rebalance.delay.ms": "0"}
+
+
+def fixed_port():
+    return {"listeners": f"PLAINTEXT://{HOST}:{reserve_port()}"}
+
+
+def restart(broker):
+    assert broker.stop() == 0
+    broker.process.stdout.close()
+    broker.start()
 
 
 class WallClock(unittest.TestCase):
@@ -48,6 +65,44 @@ class WallClock(unittest.TestCase):
                     faults.begin("clock-seconds", 0)
                     expect_all(number + 1)
             self.assertEqual(fetch(client, "t", 0)[0], len(jumps))
+
+    def test_offsets_survive_a_restart_after_a_start_with_a_slow_clock(self):
+        with Faults() as faults:
+            faults.begin("clock-seconds", -TEN_YEARS)
+            with Broker(SETTINGS | fixed_port(), environment=faults.environment) as broker:
+                create_topic(broker.port, "t", 1)
+                with GroupClient(broker.port) as client:
+                    client.find_coordinator("left")
+                    member_id, generation, _ = client.join("left", "", MINUTE_MS, MINUTE_MS)
+                    client.sync("left", generation, member_id, {})
+                    client.commit("left", "t", {0: 1}, generation, member_id)
+                    faults.begin("clock-seconds", 0)
+                    client.leave("left", member_id)
+                    client.commit("simple", "t", {0: 2})
+                restart(broker)
+                with GroupClient(broker.port) as client:
+                    client.find_coordinator("left")
+                    time.sleep(10 * EXPIRES_EVERY_MS / 1000)
+                    self.assertEqual([client.committed(group, "t", [0]) for group in ("left", "simple")], [{0: 1}, {0: 2}])
+
+    def test_uploads_do_not_expire_early_because_the_clock_was_slow(self):
+        def upload(port, value):
+            self.assertEqual(Admin(port).produce("t", batch=record_batch(1, value, timestamp=int(time.time() * 1000))), {0})
+            await_remote_only(port, "t")
+
+        configs = TIERED | {"retention.ms": 60 * MINUTE_MS, "message.timestamp.after.max.ms": 2**63 - 1}
+        for at_start, at_upload in ((-TEN_YEARS, 0), (0, -TEN_YEARS)):
+            with self.subTest(at_start=at_start), Faults() as faults, tempfile.TemporaryDirectory(prefix="braid-") as bucket:
+                faults.begin("clock-seconds", at_start)
+                with Broker(tiering_settings(pathlib.Path(bucket)) | fixed_port(), environment=faults.environment) as broker:
+                    faults.begin("clock-seconds", at_upload)
+                    self.assertEqual(Admin(broker.port).create("t", configs=configs), 0)
+                    upload(broker.port, b"a")
+                    faults.begin("clock-seconds", 0)
+                    restart(broker)
+                    upload(broker.port, b"b")  # an upload also applies retention
+                    with contextlib.closing(Session(broker.port)) as session:
+                        self.assertEqual(session.offset_at("t", 0, -2), 0)
 
 
 if __name__ == "__main__":

@@ -65,7 +65,7 @@ void ClassicRebalancer::complete_join(Group& group, GroupTime time, GroupOutcome
     timers_.set(group.join_timer(), time.now + std::max<std::chrono::milliseconds>(timeout, kNobodyJoinedWaitMin));
     return;
   }
-  group.start_generation(time.wall);
+  group.start_generation(time.retention_start());
   out.events.push_back({"rebalance completed", group.id(), group.generation(), group.size()});
   if (group.state() == GroupState::kEmpty) {
     out.records.push_back(group.record());

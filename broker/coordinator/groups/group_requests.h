@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -22,7 +23,11 @@ namespace braid::broker {
 /// One moment on both clocks: timers run by the first, records tell the second.
 struct GroupTime {
   protocol::Instant now;
-  protocol::WallTime wall;
+  protocol::WallTime wall;              // of the AgeClock
+  protocol::WallTime system_wall = {};  // ahead of it if the broker started with a slow clock
+
+  /// The time from which a retention counts. A later run or another broker must not take it for long ago.
+  protocol::WallTime retention_start() const { return {std::max(wall.milliseconds, system_wall.milliseconds)}; }
 };
 
 /// An answer that is still to be given; the caller's number for it.

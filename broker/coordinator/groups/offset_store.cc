@@ -36,10 +36,11 @@ std::vector<ErrorCode> OffsetStore::commit(const CommitQuestion& question, Group
       errors.push_back(ErrorCode::kOffsetMetadataTooLarge);
       continue;
     }
-    CommittedOffset committed{each.offset, each.leader_epoch, std::string(each.metadata), time.wall.milliseconds, -1};
+    CommittedOffset committed{each.offset, each.leader_epoch, std::string(each.metadata),
+                              time.retention_start().milliseconds, -1};
     if (settings_.stores_topic_ids) committed.topic_id = each.topic_id;
     committed.is_copy = each.is_copy;
-    if (question.retention_ms) committed.expire_timestamp = later(time.wall, *question.retention_ms);
+    if (question.retention_ms) committed.expire_timestamp = later(time.retention_start(), *question.retention_ms);
     // The record version with an expiry time has no tags.
     if (!each.is_copy && !question.retention_ms) committed.rewound_from = rewound_from(question.group_id, each);
     out.records.push_back(record_of_offset({question.group_id, each.topic, each.partition}, committed));
@@ -149,7 +150,7 @@ void OffsetStore::age_if_promoted(const OffsetKey& key, const CommittedOffset& c
   if (topic && topic->is_mirrored) return;
   CommittedOffset own = copy;
   own.is_copy = false;
-  own.commit_timestamp = time.wall.milliseconds;
+  own.commit_timestamp = time.retention_start().milliseconds;
   out.records.push_back(record_of_offset(key, own));
 }
 

@@ -61,7 +61,7 @@ ObjectResult<> add_uploaded_objects(UploadAttempt& attempt, const UpdatePlan& pl
         attempt.store(upload_object, next, next == manifest.end ? manifest.spanning : none);
     if (stored.has_error() && count > 0) break;
     if (stored.has_error()) return stored.error();
-    const ManifestEntry entry = entry_of_object(stored->summary, manifest.upload, plan.now_ms);
+    const ManifestEntry entry = entry_of_object(stored->summary, manifest.upload, plan.latest_ms);
     protocol::check(entry.begin == next, "the objects of an upload are contiguous");
     protocol::check(entry.begin < entry.end && entry.end <= plan.end, "an object ends within the planned range");
     builder.add(entry, std::move(stored->open));

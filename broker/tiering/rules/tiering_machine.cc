@@ -81,7 +81,7 @@ bool TieringMachine::upload_is_due(const TieringFacts& facts) const {
 
 bool TieringMachine::has_expired_objects(const TieringFacts& facts) const {
   const RemotePartition& remote = facts.remote;
-  if (remote.manifest.empty()) return false;
+  if (remote.manifest.empty() || remote.totals.objects == 0) return false;
   if (!remote.has_records() || has_gap(remote) || facts.local_start > remote.end) return false;
   const std::int64_t log_bytes = remote.totals.bytes + backlog_.bytes_min(facts.appended_bytes);
   return facts.retention.expires(remote.totals.oldest_bytes, remote.totals.oldest_age_from_ms, log_bytes, facts.now_ms);
@@ -103,7 +103,8 @@ UpdatePlan TieringMachine::plan_for(const TieringFacts& facts) const {
           .backlog_bytes_min = backlog_.bytes_min(facts.appended_bytes),
           .now_ms = facts.now_ms,
           .looks_first = !has_looked_,
-          .manifest = is_cached ? manifest_ : nullptr};
+          .manifest = is_cached ? manifest_ : nullptr,
+          .latest_ms = std::max(facts.now_ms, facts.latest_ms)};
 }
 
 UpdatePlan TieringMachine::begin_update(const TieringFacts& facts) {

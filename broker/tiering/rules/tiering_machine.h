@@ -29,6 +29,7 @@ struct TieringFacts {
   bool disk_is_full = false;          // it refuses records
   storage::Offset expiring_end = {};  // local retention waits to delete the records below it
   storage::Offset approved_end = {};  // and may do so below this one
+  std::int64_t latest_ms = 0;         // see TieringContext::latest_ms()
 
   /// Where the next upload begins.
   storage::Offset upload_begin() const { return std::max(remote.end, local_start); }
@@ -46,6 +47,7 @@ struct UpdatePlan {
   bool looks_first = false;            // for another cluster's manifests
   ManifestPointer manifest = {};       // that of `before`, if it is in memory
   std::optional<OffsetGap> lost = {};  // set for a repair, whose range is what the local log has of the remote one
+  std::int64_t latest_ms = 0;          // the age of a new object counts from here, unless its records are older
 };
 
 /// Reads back the objects that overlap [begin, end).

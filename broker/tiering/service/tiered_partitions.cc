@@ -249,7 +249,8 @@ TieringFacts TieredPartitions::facts_of(const TopicImage& topic, const Partition
       .appended_bytes = partition.appended_bytes(),
       .disk_is_nearly_full = disk.is_nearly_full,
       .now_ms = context_.now_ms(),
-      .disk_is_full = disk.is_full};
+      .disk_is_full = disk.is_full,
+      .latest_ms = context_.latest_ms()};
   if (disk.approvals == nullptr) return facts;
   const ExpiryApprovals::Key key(topic.id, partition.place().index);
   facts.expiring_end = disk.approvals->requested_end(key);
