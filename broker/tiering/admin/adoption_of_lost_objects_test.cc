@@ -105,7 +105,7 @@ TEST_P(AdoptionOfLostObjects, DiscardingUploadsAgainALogWhoseObjectsAreAllDelete
   ASSERT_TRUE(tiered.eventually([&] { return !tiered.bucket().find(last) && !tiered.bucket().find(own_manifest); }));
   tiered.restart_on_backup();
   ASSERT_TRUE(stops());
-  ASSERT_TRUE(mentions(adopt(Discard::kConflicting), R"("action":"discard")"));
+  ASSERT_TRUE(mentions(adopt(Discard::kAll), R"("action":"discard")"));
   ASSERT_EQ(tiered.remote("u").start.value, 0);
   ASSERT_TRUE(tiered.eventually([&] { return tiered.remote("u").totals.objects == 1; }));
   EXPECT_EQ(tiered.objects("u").front().begin.value, 0);

@@ -64,7 +64,7 @@ TEST_P(AdoptionOfLaterTopics, ALaterGenerationThatNoCatalogNamesIsContinuedOrACo
 }
 
 TEST_P(AdoptionOfLaterTopics, ALaterGenerationIsNoticedAfterTheBrokerHasBegunItsOwn) {
-  tiered.create({{"remote.upload.ms", "3600000"}}, "u");
+  tiered.create({{"remote.upload.ms", "9999999999999"}}, "u");
   tiered.append(2, 20, "u");
   ASSERT_TRUE(tiered.saves_topics());
   tiered.back_up();
@@ -92,7 +92,7 @@ TEST_P(AdoptionOfLaterTopics, AnEndedGenerationStopsNothingAndHidesNoLaterOne) {
     return fails ? ObjectFault::kUnavailable : ObjectFault::kNone;
   });
   ASSERT_TRUE(tiered.alter({{"remote.storage.enable", "false"}, {"remote.log.delete.on.disable", "true"}}, "u").ok());
-  ASSERT_TRUE(tiered.alter({{"remote.storage.enable", "true"}, {"remote.upload.ms", "3600000"}}, "u").ok());
+  ASSERT_TRUE(tiered.alter({{"remote.storage.enable", "true"}, {"remote.upload.ms", "9999999999999"}}, "u").ok());
   ASSERT_EQ(topic_of(tiered.node(), "u")->settings->remote, nullptr);
   tiered.back_up();
   tiered.restart();
