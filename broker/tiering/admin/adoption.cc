@@ -198,7 +198,8 @@ class Adoption {
     if (uploads.has_own_manifest || end <= uploads.own.start) return;
     missing_objects_.push_back(
         fmt::format("{}-{}: another writer has deleted the objects below offset {}. Only those of their records that "
-                    "this broker has in its local log are kept",
+                    "this broker has in its local log are kept, and the partition's leader uploads them again. If "
+                    "`braid remote verify` keeps naming some, make this broker the leader and repeat this command",
                     uploads.name, uploads.own.index, end.value));
   }
 

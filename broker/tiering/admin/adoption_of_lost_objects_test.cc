@@ -4,12 +4,14 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "broker/partition/remote/commit_rules.h"
 #include "broker/testing/backed_up_node.h"
 #include "broker/tiering/manifest/object_keys.h"
+#include "broker/tiering/manifest/stored_partition.h"
 
 namespace braid::broker::adoption_of_lost_objects_test {
 namespace {
@@ -71,11 +73,25 @@ TEST_P(AdoptionOfLostObjects, ALogIsNotRestartedWhileItHasTheOnlyCopyOfARecord) 
     protocol::Bytes damaged = content;
     damaged.front() = ~damaged.front();
     tiered.bucket().set(keys[number], damaged);
+    EXPECT_TRUE(mentions(dry_run(), reason));
     EXPECT_TRUE(mentions(adopt(), reason));
     tiered.bucket().set(keys[number], content);
   }
   EXPECT_EQ(tiered.partition("u").view().start.value, 0);
   EXPECT_TRUE(mentions(adopt(), R"("start_offset":3,"end_offset":5,"action":"continue")"));
+}
+
+TEST_P(AdoptionOfLostObjects, AGapAboveTheLocalRecordsIsNoConflict) {
+  back_up_u(3);
+  upload_to_u(3);
+  std::vector<ManifestEntry> objects = tiered.objects("u");
+  objects.erase(objects.begin() + 4);
+  tiered.restart_on_backup();
+  ASSERT_TRUE(stops());
+  MemoryObjectStore store(std::shared_ptr<MemoryBucket>(std::shared_ptr<void>(), &tiered.bucket()));
+  const Manifest head{.upload = {.sequence = 99, .writer = 77}};
+  ASSERT_TRUE(store_manifest_of(store, tiered.folder("u"), 0, head, objects).has_value());
+  EXPECT_TRUE(mentions(dry_run(), R"("start_offset":3,"end_offset":6,"action":"continue")"));
 }
 
 TEST_P(AdoptionOfLostObjects, DiscardingKeepsTheLocalRecordsThatTheOtherWriterHasDeleted) {

@@ -158,7 +158,8 @@ ObjectResult<std::string> find_upload_conflict(const RemoteJob& job, const Manif
 }
 
 /// A log that restarts at the end of the uploads drops its records, so their objects are read first, as for local
-/// retention. A dry run reads only their indexes. Returns why the log must not restart, or nothing.
+/// retention. A dry run reads them too, because it must show all that `--discard conflicting` would delete. Returns why
+/// the log must not restart, or nothing.
 ObjectResult<std::string> check_objects_of_local_records(const RemoteJob& job, const ManifestTree& tree,
                                                          const std::vector<ManifestEntry>& objects,
                                                          const LaterUploads& uploads) {
@@ -167,16 +168,12 @@ ObjectResult<std::string> check_objects_of_local_records(const RemoteJob& job, c
   const storage::Offset begin = std::max({local.start, uploads.own.start, tree.root->start});
   const storage::Offset end = std::min(uploads.local_end, tree.root->end);
   if (begin >= end) return std::string();
-  const std::vector<OffsetGap> gaps = find_gaps(objects, begin, end);
-  storage::Offset lost_end = gaps.empty() ? begin : std::min(gaps.back().end, end);
+  storage::Offset lost_end = begin;
+  for (const OffsetGap& gap : find_gaps(objects, begin, end))
+    if (gap.begin < end) lost_end = std::min(gap.end, end);
   for (const ManifestEntry& object : objects) {
     if (object.end <= lost_end || object.begin >= end) continue;
-    const std::string key = tree.key_of(object);
-    const auto read = [&]() -> ObjectResult<> {
-      if (!job.request.is_dry_run) return verify_object(job.store, key, object.summary());
-      TRY_DO(load_object_index(job.store, key, object.summary()));
-      return {};
-    }();
+    const ObjectResult<> read = verify_object(job.store, tree.key_of(object), object.summary());
     if (read.has_value()) continue;
     if (!is_object_loss(read.error())) return read.error();
     lost_end = std::min(object.end, end);
