@@ -53,6 +53,22 @@ TEST_P(Relocation, NothingMovesWhenSizeLimitsExpireTogether) {
   EXPECT_EQ(world.counters().relocated_bytes, 0);
 }
 
+TEST_P(Relocation, TheSizeCountsEachBatchOnceWhileItMoves) {
+  world.create(1, {{.relocate_after_ms = 100}});
+  fill(1, 40, 9500, 10);
+  const std::int64_t size_bytes = world.view(1).size_bytes;
+  ASSERT_GT(size_bytes, 2 * kFileBytes);
+  world.between_jobs = [&] { EXPECT_EQ(world.view(1).size_bytes, size_bytes); };
+
+  world.clean();  // up to the middle of a file
+  EXPECT_GT(world.counters().relocated_bytes, kFileBytes);
+  EXPECT_LT(world.counters().relocated_bytes, size_bytes);
+  world.clean(1000);
+  EXPECT_EQ(world.counters().relocated_bytes, size_bytes);
+  world.between_jobs = nullptr;
+  expect_contents(1, world.appended[1]);
+}
+
 TEST_P(Relocation, ByAgeKeepsEpochsTimesAndRetention) {
   world.create(1, {{.relocate_after_ms = 100, .segment_bytes = 8000}});
   fill(1, 20, 1000, 10);

@@ -31,9 +31,15 @@ class CommitLogSpace final : public LayoutSpace {
   }
   void note_relocated(PartitionId partition) const override { store_.background().note_relocated(partition); }
   std::int64_t tail_bytes() const override { return store_.tail_bytes(); }
-  bool begins_below(PartitionId partition, Offset start) const override {
-    const auto living = store_.state().partition(partition)->slices.living(start);
-    return !living.empty() && living.front().first < start;
+  std::int64_t bytes_below(PartitionId partition, const Cut& cut) const override {
+    const ShardPartition& found = *store_.state().partition(partition);
+    std::int64_t bytes = 0;
+    for (const Slice& slice : found.slices.living(found.start.decided())) {
+      if (slice.first >= cut.offset) break;
+      if (slice.last >= cut.offset) return bytes + cut.dead_bytes.value_or(0);
+      bytes += slice.bytes;
+    }
+    return bytes;
   }
   std::unique_ptr<SpanIndex> index_of(PartitionId partition, const Span& span) const override {
     const ShardPartition& found = *store_.state().partition(partition);

@@ -49,8 +49,9 @@ class LayoutSpace {
   virtual std::vector<Span> spans_from(PartitionId partition, Offset /*from*/, const ListedFiles& /*listed*/) const {
     return spans(partition);
   }
-  /// True if the first of spans() begins below `start`. Does not allocate.
-  virtual bool begins_below(PartitionId partition, Offset start) const = 0;
+  /// The part of the partition's size in store() that lies below the cut. It includes whole files until the store has
+  /// been trimmed to the cut. Does not allocate.
+  virtual std::int64_t bytes_below(PartitionId partition, const Cut& cut) const = 0;
   /// For the live part of one of spans(). Null if the partition no longer has its first offset.
   virtual std::unique_ptr<SpanIndex> index_of(PartitionId partition, const Span& span) const = 0;
   /// Makes the partition's kept state durable before anything that is appended later. Fails like LogStore::reserve.

@@ -25,9 +25,16 @@ class PartitionSpace final : public LayoutSpace {
     return all;
   }
 
-  bool begins_below(PartitionId partition, Offset start) const override {
+  std::int64_t bytes_below(PartitionId partition, const Cut& cut) const override {
     const std::shared_ptr<const SegmentList> segments = store_.segment_files(partition);
-    return !segments->empty() && segments->front()->info().base < start;
+    std::int64_t bytes = 0;
+    for (const std::shared_ptr<Segment>& segment : *segments) {
+      const SegmentInfo info = segment->info();
+      if (info.base >= cut.offset) break;
+      if (info.end > cut.offset) return bytes + cut.dead_bytes.value_or(0);
+      bytes += info.bytes;
+    }
+    return bytes;
   }
 
   std::unique_ptr<SpanIndex> index_of(PartitionId partition, const Span& span) const override {

@@ -72,8 +72,7 @@ PartitionView RelocationTable::view(PartitionId partition) const {
   PartitionView result = inner_.view(partition);
   const Tracked* const tracked = find(partition);
   if (tracked == nullptr) return result;
-  if (layout_.begins_below(partition, tracked->inner_cut.offset))
-    result.size_bytes -= tracked->inner_cut.dead_bytes.value_or(0);
+  result.size_bytes -= layout_.bytes_below(partition, tracked->inner_cut);
   if (tracked->entry == nullptr) return result;
   result.compacted_end = tracked->entry->compaction.clean_end;
   if (!tracked->owns_start()) {
