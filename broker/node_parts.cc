@@ -43,7 +43,7 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
       workers(of.worker_threads),
       mapped_reads(of.config, of.loop, of.clock),
       indexer(registry, metadata),
-      groups(registry, metadata, topics, of.config, kGroupKinds),
+      groups(registry, metadata, topics, of.config, kGroupKinds, [this] { return directories.is_in_grace_period(); }),
       transactions({registry, metadata, topics, producer_ids, peers, of.config},
                    [this](Partition& partition, const protocol::EndTxnMarker& marker) {
                      groups.marker_appended(partition, marker);

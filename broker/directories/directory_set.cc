@@ -99,6 +99,12 @@ DiskState DirectorySet::disk_state() const {
   return state == DiskState::kFull && std::ranges::any_of(directories_, has_space) ? DiskState::kHealthy : state;
 }
 
+bool DirectorySet::is_in_grace_period() const {
+  return std::ranges::any_of(directories_, [](const Directory& each) {
+    return each.cleaner() != nullptr && each.cleaner()->is_in_grace_period();
+  });
+}
+
 StoreMask DirectorySet::full_stores() const {
   if (!ledger_.has_file()) return 0;
   StoreMask full = 0;

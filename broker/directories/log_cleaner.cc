@@ -152,6 +152,7 @@ storage::CleanerHost::Cleanable LogCleaner::tiered_cleanable(const Partition& pa
   Cleanable local{partition.settings().cleaning, stable_end, partition.is_writable(), partition.high_watermark(),
                   lowest_retention_floor(partition)};
   if (!tiering.copy_disabled) {
+    local.has_local_limits = true;
     local.policy.retention_ms = tiering.local_retention_ms;
     local.policy.retention_bytes = tiering.local_retention_bytes;
   }

@@ -32,6 +32,7 @@ class LogCleaner final : private storage::CleanerHost {
   ~LogCleaner() override;
 
   std::shared_ptr<const storage::CleanerStatus> status() const { return cleaner_.status(); }
+  bool is_in_grace_period() const { return cleaner_.is_in_grace_period(); }
   /// Whether more than kEagerDiskPercent of the disk is used. It is measured only while some topic is tiered.
   bool disk_is_nearly_full() const { return is_nearly_full_; }
   const std::shared_ptr<ExpiryApprovals>& approvals() const { return approvals_; }

@@ -6,7 +6,7 @@ import tempfile
 import time
 import unittest
 
-from harness.broker import Broker
+from harness.broker import Broker, eventually, run
 from harness.cluster_admin import Admin
 from harness.faults import Faults
 from harness.group_calls import GroupClient
@@ -17,6 +17,7 @@ from harness.transaction_calls import Session
 
 TEN_YEARS = 10 * 365 * 86_400
 MINUTE_MS = 60_000
+DAY_MS = 86_400_000
 EXPIRES_EVERY_MS = 20
 # Offsets and producers may be silent for a minute.
 SETTINGS = {"offsets.retention.minutes": "1", "offsets.retention.check.interval.ms": str(EXPIRES_EVERY_MS),
@@ -103,6 +104,58 @@ class WallClock(unittest.TestCase):
                     upload(broker.port, b"b")  # an upload also applies retention
                     with contextlib.closing(Session(broker.port)) as session:
                         self.assertEqual(session.offset_at("t", 0, -2), 0)
+
+
+class GracePeriod(unittest.TestCase):
+    """The broker starts again after eight days."""
+
+    def setUp(self):
+        self.faults = self.enterContext(Faults())
+        bucket = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-")))
+        settings = SETTINGS | tiering_settings(bucket) | fixed_port() | {"log.cleaner.grace.ms": DAY_MS}
+        self.broker = self.enterContext(Broker(settings, environment=self.faults.environment))
+
+    def restart_later(self):
+        assert self.broker.stop() == 0
+        self.broker.process.stdout.close()
+        self.faults.begin("clock-seconds", 8 * DAY_MS // 1000)
+        self.broker.start()
+
+    def end_period(self):
+        ended = run("config", "set", "--bootstrap-server", f"{HOST}:{self.broker.port}", "--cluster", "log.cleaner.grace.ms=0")
+        self.assertEqual(ended.returncode, 0, ended.stderr)
+
+    def test_group_offsets_expire_only_after_it(self):
+        create_topic(self.broker.port, "t", 1)
+        with GroupClient(self.broker.port) as client:
+            client.find_coordinator("billing")
+            client.commit("billing", "t", {0: 3})
+        self.restart_later()
+        with GroupClient(self.broker.port) as client:
+            client.find_coordinator("billing")
+            time.sleep(10 * EXPIRES_EVERY_MS / 1000)
+            self.assertEqual(client.committed("billing", "t", [0]), {0: 3})
+            self.end_period()
+            eventually(lambda: client.committed("billing", "t", [0]) == {0: -1}, "the offset to expire")
+
+    def test_it_names_the_tiered_topics_that_will_lose_records_and_their_deletion_is_logged(self):
+        topics = {"expiring": {"retention.ms": 7 * DAY_MS},
+                  "expiring-in-it": {"retention.ms": 17 * DAY_MS // 2},
+                  "young": {"retention.ms": 10 * DAY_MS},
+                  "kept": {"local.retention.bytes": -2, "local.retention.ms": DAY_MS}}
+        for topic, configs in topics.items():
+            self.assertEqual(Admin(self.broker.port).create(topic, configs=TIERED | configs), 0)
+            self.assertEqual(Admin(self.broker.port).produce(topic, batch=record_batch(3, b"v", timestamp=int(time.time() * 1000))), {0})
+            if topic != "kept":
+                await_remote_only(self.broker.port, topic)
+        self.restart_later()
+        self.broker.logged(f"topic expiring will lose records when the grace period ends (retention.ms={7 * DAY_MS})")
+        self.broker.logged("topic expiring-in-it will lose records")
+        with contextlib.closing(Session(self.broker.port)) as session:
+            self.assertEqual(session.offset_at("expiring", 0, -2), 0)
+        self.end_period()
+        self.broker.logged(f"retention deleted remote records of topic expiring because of retention.ms={7 * DAY_MS}: offsets 0 to 2 of partition 0")
+        self.assertEqual([self.broker.log().count(text) for text in ("will lose records", "deleted remote records")], [2, 1])
 
 
 if __name__ == "__main__":

@@ -303,11 +303,13 @@ Result<void> Cleaner::announce_grace_period(const Survey& survey) {
                                 : "the clock is more than a day ahead of the last run; retention.ms and compaction";
   host_.report(Severity::kWarning, cause + " are on hold for existing topics for another " +
                                        std::to_string((settings_.grace_ms - grace_.elapsed_ms + 59'999) / 60'000) +
-                                       " minutes. Set log.cleaner.grace.ms=0 to end the grace period now");
+                                       " minutes, and no group offsets expire. Set log.cleaner.grace.ms=0 to end the "
+                                       "grace period now");
   std::set<TopicId> announced;
   for (const SurveyedPartition& partition : survey) {
     const TopicId& topic = partition.entry.key.topic;
     if (!grace_.topics.contains(topic) || announced.contains(topic) || partition.spans.empty()) continue;
+    if (partition.has_local_limits) continue;  // tiered storage names the topics that will lose remote records
     const bool expires = retention_.would_expire(partition, later_by(now_ms(), settings_.grace_ms - grace_.elapsed_ms));
     TRY_DO(host_.pause(0));  // a shutdown also makes the read fail
     if (!expires && !partition.policy.compacts) continue;
@@ -331,6 +333,7 @@ void Cleaner::advance_grace_period(std::int64_t elapsed_ms) {
       host_.report(Severity::kInfo, "the grace period has ended: retention and compaction apply to all topics");
     }
   }
+  is_in_grace_period_ = grace_.reason != GracePeriod::Reason::kNone;
   if (tick_at_ms_ - saved_at_ms_ >= kCleanerStateIntervalMs) save_state();
 }
 

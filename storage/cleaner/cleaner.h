@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -49,6 +50,8 @@ class Cleaner {
   Result<void> tick();
   /// On the lane.
   std::shared_ptr<const CleanerStatus> status() const { return status_; }
+  /// Any thread. Also true until the first tick has found out.
+  bool is_in_grace_period() const { return is_in_grace_period_; }
 
  private:
   struct Due {
@@ -97,6 +100,7 @@ class Cleaner {
   RepeatedWarning inode_warning_{kReclaimingPauseMs};
   ArrivalTimes arrivals_;
   GracePeriod grace_;
+  std::atomic<bool> is_in_grace_period_{true};
   std::optional<std::set<TopicId>> initial_topics_;  // until the first tick has loaded grace_
   CleanerSettings settings_;
   std::vector<SharedFile> shared_files_;

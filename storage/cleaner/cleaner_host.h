@@ -37,6 +37,7 @@ class CleanerHost {
     bool applies_retention = true;    // false on a follower, which takes its log start from the leader
     Offset high_watermark = {};       // nothing at or above it is deleted; never counts as below stable_end
     Offset retained_from{INT64_MAX};  // retention keeps the records from here on
+    bool has_local_limits = false;    // the policy's retention deletes only copies of remote records
   };
   /// Nothing for an internal partition, which the cleaner never changes.
   virtual std::optional<Cleanable> cleanable(const PartitionKey& key) = 0;

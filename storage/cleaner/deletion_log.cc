@@ -9,16 +9,29 @@
 
 namespace braid::storage {
 
+DeletionLog::Pending& DeletionLog::add_range(const std::string& topic, QueueId queue, std::pair<Offset, Offset> range) {
+  Pending& pending = pending_.try_emplace(topic, Pending{.sequence = ++sequence_}).first->second;
+  auto& merged = pending.ranges.try_emplace(queue, range).first->second;
+  merged = {std::min(merged.first, range.first), range.second};
+  return pending;
+}
+
 void DeletionLog::note(const SurveyedPartition& partition, Offset begin, std::int64_t bytes,
                        const Expiry::Reasons& reasons) {
-  Pending& topic = pending_.try_emplace(partition.topic_name, Pending{.sequence = ++sequence_}).first->second;
-  auto& range = topic.ranges.try_emplace(partition.entry.key.queue, begin, begin).first->second;
-  range = {std::min(range.first, begin), partition.entry.start};
+  Pending& topic = add_range(partition.topic_name, partition.entry.key.queue, {begin, partition.entry.start});
   topic.bytes += bytes;
   topic.is_held = partition.retained_from < Offset{INT64_MAX};
   if (reasons.time) topic.retention_ms = partition.policy.retention_ms;
   if (reasons.size) topic.retention_bytes = partition.policy.retention_bytes;
   topic.expired_on_arrival = topic.expired_on_arrival || reasons.expired_on_arrival;
+}
+
+void DeletionLog::note_remote(const std::string& topic, QueueId queue, std::pair<Offset, Offset> range,
+                              std::int64_t retention_ms, std::int64_t retention_bytes) {
+  Pending& pending = add_range(topic, queue, range);
+  pending.is_remote = true;
+  if (retention_ms >= 0) pending.retention_ms = retention_ms;
+  if (retention_bytes >= 0) pending.retention_bytes = retention_bytes;
 }
 
 std::vector<DeletionLog::Line> DeletionLog::take_lines(std::int64_t now_ms) {
@@ -45,9 +58,10 @@ std::vector<DeletionLog::Line> DeletionLog::take_lines(std::int64_t now_ms) {
 
 std::string DeletionLog::describe(const std::string& topic, const Pending& deleted) {
   using std::to_string;
-  std::string text = "retention deleted " + to_string(deleted.bytes) + " bytes of topic " + topic + " because of ";
+  const std::string amount = deleted.is_remote ? "remote records" : to_string(deleted.bytes) + " bytes";
+  std::string text = "retention deleted " + amount + " of topic " + topic + " because of ";
   if (deleted.retention_ms >= 0) text += "retention.ms=" + to_string(deleted.retention_ms);
-  if (deleted.retention_ms >= 0 && deleted.retention_bytes >= 0) text += " and ";
+  if (deleted.retention_ms >= 0 && deleted.retention_bytes >= 0) text += deleted.is_remote ? " or " : " and ";
   if (deleted.retention_bytes >= 0) text += "retention.bytes=" + to_string(deleted.retention_bytes);
   if (deleted.is_held) text += " (for a tiered topic, these are its local limits)";
   std::size_t count = 0;

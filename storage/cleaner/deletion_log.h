@@ -23,6 +23,9 @@ class DeletionLog {
 
   /// The partition's records from `begin` to its log start have been deleted.
   void note(const SurveyedPartition& partition, Offset begin, std::int64_t bytes, const Expiry::Reasons& reasons);
+  /// The remote records [begin, end) of a partition have been deleted for one of the limits. -1 stands for no limit.
+  void note_remote(const std::string& topic, QueueId queue, std::pair<Offset, Offset> range, std::int64_t retention_ms,
+                   std::int64_t retention_bytes);
   /// The lines that the rate limits allow now: warnings first, then the topics that have waited longest.
   std::vector<Line> take_lines(std::int64_t now_ms);
 
@@ -35,8 +38,10 @@ class DeletionLog {
     std::int64_t retention_bytes = -1;
     bool is_held = false;  // another service, such as tiered storage, has a say in the topic's retention
     bool expired_on_arrival = false;
+    bool is_remote = false;
   };
 
+  Pending& add_range(const std::string& topic, QueueId queue, std::pair<Offset, Offset> range);
   static std::string describe(const std::string& topic, const Pending& deleted);
 
   std::map<std::string, Pending> pending_;  // by topic

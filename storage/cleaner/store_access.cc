@@ -71,6 +71,7 @@ Result<Survey> StoreAccess::survey(std::span<const SharedFile> files, std::span<
       partition.high_watermark = std::max(cleanable->high_watermark, cleanable->stable_end);
       partition.retained_from = cleanable->retained_from;
       partition.applies_retention = cleanable->applies_retention;
+      partition.has_local_limits = cleanable->has_local_limits;
       partition.duplicates = find_duplicates(store_.layout(), partition, newest);
     }
     counters_.surveyed_spans += std::ssize(partition.spans) + std::ssize(partition.duplicates);

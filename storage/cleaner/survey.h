@@ -20,6 +20,7 @@ struct SurveyedPartition {
   std::string topic_name = {};
   bool internal = false;
   bool applies_retention = true;
+  bool has_local_limits = false;
   CleaningPolicy configured = {};
   CleaningPolicy policy = {};  // as configured, less what is on hold
   Offset stable_end = {};

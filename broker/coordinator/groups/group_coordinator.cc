@@ -73,12 +73,13 @@ NewTopic offsets_topic(const Config& config) {
 }  // namespace
 
 GroupCoordinator::GroupCoordinator(PartitionRegistry& registry, MetadataLog& metadata, Topics& topics,
-                                   const Config& config, GroupKinds kinds)
+                                   const Config& config, GroupKinds kinds, std::function<bool()> holds_expiry)
     : lane_(registry.lane()),
       metadata_(metadata),
       topics_(topics),
       commit_timeout_(config.integer("offsets.commit.timeout.ms")),
       expiry_interval_(config.integer("offsets.retention.check.interval.ms")),
+      holds_expiry_(std::move(holds_expiry)),
       settings_(settings_from(config)),
       environment_(registry.lane().clock(),
                    std::chrono::milliseconds(config.integer("group.consumer.regex.refresh.interval.ms"))),
@@ -125,6 +126,7 @@ asio::awaitable<void> GroupCoordinator::run_expiry() {
     expiry_timer_.expires_after(expiry_interval_);
     const bool expired = co_await expiry_timer_.wait();
     if (!expired || lane_.failed()) co_return;
+    if (holds_expiry_()) continue;
     const auto all = logs();
     for (const auto& log : all) co_await expire_offsets(*log);
   }

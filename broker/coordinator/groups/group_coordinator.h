@@ -3,6 +3,7 @@
 #include <boost/asio/awaitable.hpp>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -23,9 +24,9 @@ class GroupCoordinator final : private TopicFollower {
   using Runtime = CoordinatorRuntime<GroupLog>;
   using Access = Runtime::Access;
 
-  /// All arguments must outlive this object.
+  /// The references must outlive this object. No offset expires while `holds_expiry` returns true.
   GroupCoordinator(PartitionRegistry& registry, MetadataLog& metadata, Topics& topics, const Config& config,
-                   GroupKinds kinds);
+                   GroupKinds kinds, std::function<bool()> holds_expiry);
 
   /// Call it once the metadata is loaded. Groups load while the broker serves.
   void start();
@@ -62,6 +63,7 @@ class GroupCoordinator final : private TopicFollower {
   Topics& topics_;
   const std::chrono::milliseconds commit_timeout_;
   const std::chrono::milliseconds expiry_interval_;
+  const std::function<bool()> holds_expiry_;
   GroupSettings settings_;
   MetadataEnvironment environment_;
   Runtime runtime_;

@@ -22,7 +22,9 @@ struct TieredPartition {
   protocol::Uuid generation = {};  // unset until the topic has one
   std::shared_ptr<RemoteWriteCounters> counters;
   TieringMachine machine;
-  TaskControl* task = nullptr;  // while one runs
+  TaskControl* task = nullptr;     // while one runs
+  RetentionLimits retention = {};  // with which the last task began
+  OffsetGap expired = {};          // by that task, until it is committed
   std::vector<UploadId> suspects = {};
   std::string problem = {};  // why the last task failed, unless the store as a whole did
   protocol::Instant waits_for_commit_since = {};

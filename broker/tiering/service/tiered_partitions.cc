@@ -112,6 +112,8 @@ void TieredPartitions::retire(Pointer& tiered) {
 boost::asio::awaitable<void> TieredPartitions::run() {
   while (!context_.lane.failed()) {
     if (context_.lane.clock().now() >= commit_at_) co_await commit();
+    for (const storage::DeletionLog::Line& line : deletions_.take_lines(context_.now_ms()))
+      log(LogLevel::kInfo, "tiering", line.text);
     const std::int64_t hosted = co_await scan();
     // An error ends with the next success, or when nothing is left to try.
     if (updates_.running == 0 && !has_failed_update_) context_.health.forget(StoreActivity::kUpload);
@@ -127,13 +129,15 @@ boost::asio::awaitable<void> TieredPartitions::run() {
   }
 }
 
-void TieredPartitions::decide(TieringDecision& decision, const TieredPartition& tiered) const {
+void TieredPartitions::decide(TieringDecision& decision, TieredPartition& tiered) const {
   const TopicImage* const topic = decision.find_led(tiered.topic, tiered.index, tiered.epoch);
   if (tiered.partition == nullptr || topic == nullptr || generation_of(*topic) != tiered.generation) return;
   if (tiered.generation.unset()) decision.begin_generation(*topic);
   decision.confirm_suspects({tiered.topic, tiered.generation}, tiered.index, tiered.suspects);
   RemotePartition state = decision.state(*topic, tiered.index);
+  const storage::Offset start = std::max(state.start, tiered.partition->log_start());
   if (tiered.machine.awaits_commit()) state = tiered.machine.decide(state, *topic->settings->tiering).value_or(state);
+  if (state.start > start) tiered.expired = {start, state.start};
   if (const storage::Offset wanted = tiered.partition->requested_start(); wanted > tiered.partition->log_start())
     state = with_start(std::move(state), wanted);
   decision.set_state(*topic, std::move(state));
@@ -162,10 +166,19 @@ boost::asio::awaitable<void> TieredPartitions::commit() {
     if (tiered->partition == nullptr) continue;
     to_commit_.erase(tiered);
     tiered->suspects.clear();
-    if (!had_task) continue;
-    tiered->may_leave_objects = false;
-    tiered->machine.commit_finished(remote_or_default(tiered->partition->settings(), tiered->index));
+    if (had_task) finish_commit(*tiered);
   }
+}
+
+void TieredPartitions::finish_commit(TieredPartition& tiered) {
+  const RemotePartition& latest = remote_or_default(tiered.partition->settings(), tiered.index);
+  tiered.may_leave_objects = false;
+  tiered.machine.commit_finished(latest);
+  const auto [begin, end] = std::exchange(tiered.expired, {});
+  const RetentionLimits& limits = tiered.retention;
+  if (begin < end && end <= latest.start && (limits.ms >= 0 || limits.bytes >= 0))
+    deletions_.note_remote(tiered.partition->topic().name, storage::QueueId{tiered.index}, {begin, end}, limits.ms,
+                           limits.bytes);
 }
 
 void TieredPartitions::sample_disks() {
@@ -176,8 +189,11 @@ void TieredPartitions::sample_disks() {
     // The cleaner knows whether the clock has jumped since the last run, once it has had its first round.
     const auto status = cleaner->status();
     disks_[directory.entry().store->index()] = {
-        cleaner->disk_is_nearly_full(), status == nullptr || status->counters.rounds == 0 || status->grace_left_ms > 0,
-        directory.is_in_state(DiskState::kFull), cleaner->approvals()};
+        .is_nearly_full = cleaner->disk_is_nearly_full(),
+        .holds_retention = status->counters.rounds == 0 || status->grace_left_ms > 0,
+        .is_full = directory.is_in_state(DiskState::kFull),
+        .approvals = cleaner->approvals(),
+        .grace_left_ms = status->grace_left_ms};
   }
 }
 
@@ -209,6 +225,7 @@ boost::asio::awaitable<std::int64_t> TieredPartitions::scan() {
           followers_.observe(*partition, disk_of(*partition).approvals);
         continue;
       }
+      announce_expiry(known, *topic, *partition);
       // The metadata may have moved on while this round waited.
       const RemoteTopic* const latest = partition->settings().remote.get();
       if ((latest != nullptr ? latest->generation : protocol::Uuid{}) == generation_of(*topic))
@@ -261,6 +278,19 @@ TieringFacts TieredPartitions::facts_of(const TopicImage& topic, const Partition
 TieredPartitions::Disk TieredPartitions::disk_of(const Partition& partition) const {
   const std::size_t store = partition.store().index();
   return store < disks_.size() ? disks_[store] : Disk{.holds_retention = true};
+}
+
+void TieredPartitions::announce_expiry(Topic& topic, const TopicImage& image, const Partition& partition) const {
+  const std::int64_t left_ms = disk_of(partition).grace_left_ms;
+  if (left_ms <= 0 || topic.has_announced_expiry) return;
+  const RemotePartition& remote = remote_or_default(*image.settings, partition.place().index);
+  const RetentionLimits limits{.ms = image.settings->cleaning.retention_ms};
+  if (!remote.has_records() || !limits.expires(0, remote.totals.oldest_age_from_ms, 0, context_.now_ms() + left_ms))
+    return;
+  topic.has_announced_expiry = true;
+  log(LogLevel::kWarning, "tiering",
+      "topic " + image.name +
+          " will lose records when the grace period ends (retention.ms=" + std::to_string(limits.ms) + ")");
 }
 
 void TieredPartitions::visit(const TopicImage& topic, const Pointer& tiered) {
@@ -320,6 +350,7 @@ void TieredPartitions::start_tasks(TaskQueue& queue) {
 boost::asio::awaitable<void> TieredPartitions::begin_task(Task task, const Pointer& tiered, const TieringFacts& facts,
                                                           std::string folder) {
   TieringMachine& machine = tiered->machine;
+  tiered->retention = facts.retention;
   if (task == Task::kSweep) return run_sweep_task(context_, tiered, machine.begin_sweep(facts), std::move(folder));
   if (task == Task::kExpire) return run_expiry_task(context_, tiered, machine.begin_expiry(facts), std::move(folder));
   if (task == Task::kCheck) {

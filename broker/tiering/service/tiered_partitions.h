@@ -12,6 +12,7 @@
 #include "broker/tiering/service/follower_checks.h"
 #include "broker/tiering/service/partition_tasks.h"
 #include "broker/tiering/service/store_check.h"
+#include "storage/cleaner/deletion_log.h"
 
 namespace braid::broker {
 
@@ -33,6 +34,7 @@ class TieredPartitions final : private LeadershipListener {
   struct Topic {
     std::vector<Pointer> partitions = {};  // by index; null unless this broker leads it
     std::shared_ptr<RemoteWriteCounters> counters = std::make_shared<RemoteWriteCounters>();
+    bool has_announced_expiry = false;
   };
   struct TaskQueue {
     std::deque<Pointer> waiting;
@@ -44,6 +46,7 @@ class TieredPartitions final : private LeadershipListener {
     bool holds_retention = false;
     bool is_full = false;
     std::shared_ptr<ExpiryApprovals> approvals = {};
+    std::int64_t grace_left_ms = 0;
   };
 
   void leadership_gained(Partition& partition) override;
@@ -52,11 +55,14 @@ class TieredPartitions final : private LeadershipListener {
 
   boost::asio::awaitable<void> run();
   boost::asio::awaitable<void> commit();
-  void decide(TieringDecision& decision, const TieredPartition& tiered) const;
+  void decide(TieringDecision& decision, TieredPartition& tiered) const;
+  void finish_commit(TieredPartition& tiered);
   /// Returns how many tiered partitions this broker hosts.
   boost::asio::awaitable<std::int64_t> scan();
   void sample_disks();
   Pointer& follow(Topic& topic, const TopicImage& image, Partition& partition);
+  /// During a grace period, warns once about a topic whose remote records will have expired at its end.
+  void announce_expiry(Topic& topic, const TopicImage& image, const Partition& partition) const;
   void visit(const TopicImage& topic, const Pointer& tiered);
   TieringFacts facts_of(const TopicImage& topic, const Partition& partition) const;
   void await_commit(const Pointer& tiered);
@@ -81,6 +87,7 @@ class TieredPartitions final : private LeadershipListener {
   std::set<Pointer> to_commit_;
   std::map<protocol::Uuid, EndedGeneration> abandoned_;  // generations in which a retired partition was writing
   protocol::Instant commit_at_;
+  storage::DeletionLog deletions_;
 };
 
 }  // namespace braid::broker
