@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/cleaner/limits.h"
 #include "storage/cleaner/log_deadlines.h"
 #include "storage/env/split_mix.h"
 #include "storage/testing/random_seed.h"
@@ -57,8 +58,10 @@ class Simulation {
       log_.free_dead_files();
       const bool follows_up = plan_.rolls || !plan_.boundaries.empty();
       if (!follows_up) expect_space_bound();
+      // After a refusal, the real cleaner plans at every tick.
+      const std::int64_t recovery_ms = plan_.memory.refused_at_ms ? now_ms_ + kReclaimingPauseMs : INT64_MAX;
       const std::int64_t next_ms =
-          std::min({traffic_ms_, checked_ms_ + kCheckMs, plan_.next_plan_ms, plan_.next_retention_ms});
+          std::min({traffic_ms_, checked_ms_ + kCheckMs, plan_.next_plan_ms, plan_.next_retention_ms, recovery_ms});
       now_ms_ = std::max(now_ms_ + 1000, follows_up ? 0 : next_ms);
       expect_erased_in_time();
     }
