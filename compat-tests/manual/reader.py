@@ -41,6 +41,8 @@ REPLACEMENTS = {"/var/lib/braid": "{}/data", "/etc/braid": "{}", "/mnt/nvme": "{
 # Options that keep a benchmark short. Each is added unless the command has it.
 SHORTER = {"braid bench": ("--seconds 0.2", "--warm-up 0"), "braid compare": ("--seconds 0.05", "--rounds 1", "--partitions 2", "--cases bulk"),
            "braid compat": ("--only 'members cooperate'",)}
+# These replace the values of a published measurement, which takes many minutes and needs an idle machine.
+SHORTER_COMPARISON = {"--rounds": "1", "--steady-seconds": "0.3", "--site-rate": "16"}
 # Commands that run until Ctrl-C, and what they print once they work. Each gets a terminal of its own.
 UNTIL_INTERRUPTED = {r"braid serve(?!.*(--check-config|--print-config|--help|&$))": READY, r"kafka-console-consumer\.sh": "book"}
 
@@ -128,6 +130,9 @@ class Reader:
     def adapt(self, line: str) -> str:
         for text, replacement in REPLACEMENTS.items():
             line = line.replace(text, replacement.format(self.folder))
+        if line.startswith("braid compare"):
+            for option, value in SHORTER_COMPARISON.items():
+                line = re.sub(rf"{option} \S+", f"{option} {value}", line)
         for command, options in SHORTER.items():
             line = line.replace(command, " ".join([command, *(option for option in options if option.split()[0] not in line)]))
         return line
