@@ -165,7 +165,8 @@ class UpgradeFromTheLatestRelease(RollingUpgrade):
         with Cluster(0) as cluster:
             new, old = cluster.add_broker(start=False), cluster.add_broker(start=False)
             old.program = self.old_program()
-            cluster.start_brokers()
+            old.start()  # the new broker would create the cluster at the new level
+            new.start()
             wait_until(lambda: Admin(new.port).create("t", on=[[1, 2]]) == 0, "the topic")
             wait_until(lambda: Admin(new.port).produce("t") == {0}, "a replicated write")
 
