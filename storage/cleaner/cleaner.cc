@@ -330,7 +330,7 @@ void Cleaner::advance_grace_period(std::int64_t elapsed_ms) {
       grace_ = {};
       follows_up_ = true;
       save_state();
-      host_.report(Severity::kInfo, "the grace period has ended: retention and compaction apply to all topics");
+      host_.report(Severity::kInfo, "the grace period has ended: retention, compaction and offset expiry resume");
     }
   }
   is_in_grace_period_ = grace_.reason != GracePeriod::Reason::kNone;

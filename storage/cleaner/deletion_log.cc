@@ -20,7 +20,7 @@ void DeletionLog::note(const SurveyedPartition& partition, Offset begin, std::in
                        const Expiry::Reasons& reasons) {
   Pending& topic = add_range(partition.topic_name, partition.entry.key.queue, {begin, partition.entry.start});
   topic.bytes += bytes;
-  topic.is_held = partition.retained_from < Offset{INT64_MAX};
+  topic.has_local_limits = partition.has_local_limits;
   if (reasons.time) topic.retention_ms = partition.policy.retention_ms;
   if (reasons.size) topic.retention_bytes = partition.policy.retention_bytes;
   topic.expired_on_arrival = topic.expired_on_arrival || reasons.expired_on_arrival;
@@ -63,7 +63,7 @@ std::string DeletionLog::describe(const std::string& topic, const Pending& delet
   if (deleted.retention_ms >= 0) text += "retention.ms=" + to_string(deleted.retention_ms);
   if (deleted.retention_ms >= 0 && deleted.retention_bytes >= 0) text += deleted.is_remote ? " or " : " and ";
   if (deleted.retention_bytes >= 0) text += "retention.bytes=" + to_string(deleted.retention_bytes);
-  if (deleted.is_held) text += " (for a tiered topic, these are its local limits)";
+  if (deleted.has_local_limits) text += " (for a tiered topic, these are its local limits)";
   std::size_t count = 0;
   for (const auto& [queue, range] : deleted.ranges) {
     if (count == kLoggedPartitionsMax) break;

@@ -36,7 +36,7 @@ class DeletionLog {
     std::int64_t bytes = 0;
     std::int64_t retention_ms = -1;  // the limits that caused a deletion
     std::int64_t retention_bytes = -1;
-    bool is_held = false;  // another service, such as tiered storage, has a say in the topic's retention
+    bool has_local_limits = false;
     bool expired_on_arrival = false;
     bool is_remote = false;
   };

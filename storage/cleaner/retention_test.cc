@@ -197,6 +197,39 @@ TEST(DeletionLog, BoundsItsLinesAndStarvesNoTopic) {
   EXPECT_EQ(lines.size(), 100U);
 }
 
+TEST(DeletionLog, MentionsLocalLimitsOnlyForTopicsThatHaveThem) {
+  DeletionLog log;
+  SurveyedPartition partition{.topic_name = "scheduled", .policy = {.retention_ms = 7}};
+  partition.entry.start = Offset{3};
+  partition.retained_from = Offset{3};
+  log.note(partition, Offset{0}, 90, {.time = true});
+  partition.topic_name = "tiered";
+  partition.has_local_limits = true;
+  log.note(partition, Offset{0}, 90, {.time = true});
+  const std::vector<DeletionLog::Line> lines = log.take_lines(0);
+  ASSERT_EQ(lines.size(), 2U);
+  EXPECT_EQ(lines[0].text,
+            "retention deleted 90 bytes of topic scheduled because of retention.ms=7: offsets 0 to 2 of partition 0");
+  EXPECT_EQ(lines[1].text,
+            "retention deleted 90 bytes of topic tiered because of retention.ms=7 (for a tiered topic, these are its "
+            "local limits): offsets 0 to 2 of partition 0");
+}
+
+TEST(DeletionLog, NamesTheLimitsOfARemoteDeletion) {
+  DeletionLog log;
+  log.note_remote("size", QueueId{0}, {Offset{0}, Offset{3}}, -1, 100);
+  log.note_remote("both", QueueId{1}, {Offset{3}, Offset{5}}, 7, 100);
+  log.note_remote("both", QueueId{1}, {Offset{5}, Offset{9}}, 7, 100);
+  const std::vector<DeletionLog::Line> lines = log.take_lines(0);
+  ASSERT_EQ(lines.size(), 2U);
+  EXPECT_EQ(lines[0].text,
+            "retention deleted remote records of topic size because of retention.bytes=100: offsets 0 to 2 of "
+            "partition 0");
+  EXPECT_EQ(lines[1].text,
+            "retention deleted remote records of topic both because of retention.ms=7 or retention.bytes=100: offsets "
+            "3 to 8 of partition 1");
+}
+
 TEST_P(TopicRetention, DeletedRecordsThatCannotBeErasedAreOverdue) {
   world.create(1, {{.relocate_after_ms = 0, .segment_ms = kHourMs}});
   fill(1, 10, 1000);
