@@ -19,7 +19,8 @@ class OwnSyncs(unittest.TestCase):
     @contextlib.contextmanager
     def watched(self, settings):
         """Yields a broker and a client. Another program has unsynced data beside the broker's directory."""
-        with Broker({"http.listener": "127.0.0.1:0", "log.retention.ms": -1, **settings}) as broker, Client(broker.port) as client:
+        environment = {"ASAN_OPTIONS": "detect_leaks=0"}  # LeakSanitizer fails in a process that exits under strace
+        with Broker({"http.listener": "127.0.0.1:0", "log.retention.ms": -1, **settings}, environment=environment) as broker, Client(broker.port) as client:
             with tempfile.TemporaryFile(buffering=0) as neighbour:
                 neighbour.write(bytes(1 << 20))
                 self.assertEqual(os.fstat(neighbour.fileno()).st_dev, os.stat(broker.directory).st_dev)
@@ -47,13 +48,13 @@ class OwnSyncs(unittest.TestCase):
             for _ in range(36):  # a round begins after 32 MiB of units
                 self.assertEqual(produce(client, "t", 0, batch=batch).error, 0)
             eventually(lambda: list(pathlib.Path(broker.directory).glob("shard-0/consumequeue/t/0/*")), "the queue's files")
-            self.assertEqual(broker.stop(), 0)
+            self.assertEqual(broker.stop(), 0, broker.log())
 
     def test_creation_periodic_flush_and_checkpoint_of_the_partition_layout(self):
         with self.watched({"storage.layout": "partition", "flush.mode": "async"}) as (broker, client):
             create_topic(broker.port, "t", PARTITIONS)
             self.write_to_all(client, record_batch())
-            self.assertEqual(broker.stop(), 0)
+            self.assertEqual(broker.stop(), 0, broker.log())
 
 
 if __name__ == "__main__":
