@@ -19,7 +19,7 @@ import pool
 import registered
 import results_page
 import test
-from harness.broker import PROGRAM
+from harness.broker import PROGRAM, SANITIZED
 from jobs import Job
 from outcomes import Outcome, close
 from runner import Runner
@@ -213,6 +213,7 @@ class ThisProject(unittest.TestCase):
         self.assertEqual(len({job.name for job in jobs}), len(jobs))
         self.assertLess(sum(bool(job.cases) for job in jobs), 40)
 
+    @unittest.skipIf(SANITIZED, "a sanitizer build does not register every script")
     def test_the_full_level_runs_every_script_and_its_long_cases(self):
         def runs(job, script):
             paths = [os.path.normpath(word) for word in job.command]
