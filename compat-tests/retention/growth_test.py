@@ -6,7 +6,7 @@ import struct
 import time
 import unittest
 
-from harness.broker import Broker, eventually, run
+from harness.broker import SANITIZED, Broker, eventually, run
 from harness.http_pages import scrape
 from harness.records_on_the_wire import PRODUCE, PRODUCE_VERSION, create_topic, fetch, record_batch
 from harness.wire import Client, frame, header
@@ -61,6 +61,7 @@ def queue_bytes(broker):
 
 
 class Growth(unittest.TestCase):
+    @unittest.skipIf(SANITIZED, "a sanitizer's own memory exceeds the limit")
     def test_4000_partitions_in_each_of_2100_log_files(self):
         """Files of 1 MiB with an entry of 256 bytes from each partition stand for 2 TB of large batches."""
         with Broker({**SETTINGS, "commitlog.file.bytes": MIB}) as broker:
