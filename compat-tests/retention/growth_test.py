@@ -61,7 +61,6 @@ def queue_bytes(broker):
 
 
 class Growth(unittest.TestCase):
-    @unittest.skipIf(SANITIZED, "a sanitizer's own memory exceeds the limit")
     def test_4000_partitions_in_each_of_2100_log_files(self):
         """Files of 1 MiB with an entry of 256 bytes from each partition stand for 2 TB of large batches."""
         with Broker({**SETTINGS, "commitlog.file.bytes": MIB}) as broker:
@@ -76,7 +75,8 @@ class Growth(unittest.TestCase):
             share = idle_share_of_a_core(broker, 60)
             print(f"memory: {running_peak / 1e6:.0f} MB while writing, {broker.peak_resident_bytes() / 1e6:.0f} MB after a restart; "
                   f"start: {start_seconds:.1f} CPU seconds, {read_bytes(broker) / MIB:.0f} MiB read; idle: {share:.2%} of a core")
-            self.assertLess(max(running_peak, broker.peak_resident_bytes()), 400e6)
+            if not SANITIZED:  # a sanitizer's own memory exceeds the limit
+                self.assertLess(max(running_peak, broker.peak_resident_bytes()), 400e6)
             self.assertLess(read_bytes(broker), 100 * MIB)
 
     def test_a_backlog_behind_37_million_relocated_records(self):
