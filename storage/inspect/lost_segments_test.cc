@@ -200,7 +200,9 @@ TEST_P(PartitionSegmentRebuild, ASegmentOfTheLayoutStartsAfterItsPunchedHoles) {
   fill(kTopic, 10, 5000);
   expect_ok(world.close());
   restart();
-  punch(segment_stem("t1-0", Offset{0}), world.store->layout().first_segment(world.id(kTopic))->info());
+  // A segment must not outlive its store, which punch() closes.
+  const SegmentInfo info = world.store->layout().first_segment(world.id(kTopic))->info();
+  punch(segment_stem("t1-0", Offset{0}), info);
   expect_ok(disk.remove_file(kCatalogPath));
   expect_no_placeholder_after_rebuild();
 }
