@@ -1,5 +1,6 @@
 """What the comparison must notice, and what it must not."""
 
+import contextlib
 import pathlib
 import tempfile
 import unittest
@@ -12,7 +13,9 @@ from client import Cluster
 from comparing import ExpectedDifferences, differences
 from connection import NONE_YET
 from harness.odd_batches import batch
+from limits import SOON_SECONDS
 from names import Names
+from random_members import walk_of
 from random_steps import steps_of
 from replay import Judge, Replay, Result
 from security import Security
@@ -181,6 +184,28 @@ class Batches(unittest.TestCase):
     def test_damage_is_noticed(self):
         for damaged in (batch(crc_error=1), batch(count=4), batch(count=2), batch(b"nonsense", attributes=1), bytes(30)):
             self.assertEqual(batches_of(damaged), "unreadable")
+
+
+class RandomMembers(unittest.TestCase):
+    """When a timeout removes the leader, Kafka picks the next one by chance."""
+
+    def calls_when_every_join_waits(self):
+        walk, calls, responses = walk_of(1, 300), [], None
+        with contextlib.suppress(StopIteration):
+            while True:
+                step = walk.send(responses)
+                calls += step.calls
+                responses = [NONE_YET if each.api == "join_group" else {} for each in step.calls]
+        return calls
+
+    def test_the_walk_ends_when_no_member_can_act(self):
+        self.assertLess(len(self.calls_when_every_join_waits()), 100)
+
+    def test_no_timeout_expires_during_a_walk(self):
+        timeouts = [each.body[field] for each in self.calls_when_every_join_waits() if each.api == "join_group" and each.answer != SOON_EARLIER
+                    for field in ("session_timeout_ms", "rebalance_timeout_ms")]
+        waits = 300 * 2 * 2  # in each round, for the new request and the earlier ones, on each broker in turn
+        self.assertGreater(min(timeouts), 1000 * waits * SOON_SECONDS)
 
 
 class Recordings(unittest.TestCase):

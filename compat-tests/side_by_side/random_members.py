@@ -8,6 +8,8 @@ from of_groups import LAST, PROTOCOLS, READY, beats, commits, committed, describ
 from steps import SOON, SOON_EARLIER, Call, Step, call, versions
 
 STRANGER = "nobody"
+TIMEOUT_MS = 1_800_000  # the most that Kafka allows by default; after a timeout it would pick the next leader by chance
+BLOCKED_ROUNDS_MAX = 10  # a walk ends when all its members have been waiting for so many rounds
 
 
 @dataclasses.dataclass
@@ -39,8 +41,12 @@ class Group:
         """Yields steps; is sent what Kafka answers to each."""
         for step in READY:
             yield step
+        blocked_rounds = 0
         for _ in range(count):
             free = [actor for actor in self.actors if not actor.waits_for]
+            blocked_rounds = 0 if free else blocked_rounds + 1
+            if blocked_rounds > BLOCKED_ROUNDS_MAX:
+                return
             if self.forgotten() and self.can_be_told_apart() and (not free or self.dice.random() < 0.2):  # else the others would wait for them
                 told, = yield described()
                 leaving = self.forgotten()
@@ -97,7 +103,8 @@ class Group:
         protocols = PROTOCOLS[start:] if self.dice.random() < 0.1 else PROTOCOLS
         topics = self.dice.choice((("t",), ("t",), ("t", "u"), ()))
         version = self.dice.choice(versions("join_group", 5 if instance else 0))
-        return joins(actor.name, member, version, protocols, topics, answer=SOON, client_id="walker", group_instance_id=instance)
+        return joins(actor.name, member, version, protocols, topics, answer=SOON, client_id="walker", group_instance_id=instance,
+                     session_timeout_ms=TIMEOUT_MS, rebalance_timeout_ms=TIMEOUT_MS)
 
     def sync(self, actor):
         member, generation, instance = self.claim(actor)
