@@ -287,6 +287,7 @@ SCENARIOS = {
         joins("b", MEMBER[2]),
     ],
     "a member id is given back unused": [*ALONE, joins("b"), leaves(MEMBER[2], who="b"), described()],
+    "the only member id of a new group is returned unused": [*READY, joins("a"), once("Empty"), leaves(MEMBER[1]), described()],
     "members are known by instance": [
         *INSTANCES,
         described(),

@@ -52,7 +52,7 @@ class Group:
                 leaving = self.forgotten()
                 if self.leader in leaving:  # Kafka lets chance choose the next
                     leaving = set(self.ids)
-                if told["groups"]["g"]["group_state"] in ("Stable", "CompletingRebalance"):
+                if told["groups"]["g"]["group_state"] in ("Empty", "Stable", "CompletingRebalance"):  # expected differences, with their own scenarios
                     leaving -= self.unused
                 if leaving and not any(self.is_waiting(member, "sync_group") for member in leaving):
                     yield leaves(*sorted(leaving), who="d")
