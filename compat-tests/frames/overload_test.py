@@ -201,8 +201,7 @@ class SlowReaders(unittest.TestCase):
             before = broker.resident_bytes()
             readers = []
             for _ in range(count):
-                reader = Client(broker.port)
-                reader.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+                reader = Client(broker.port, receive_buffer_bytes=4096)
                 reader.send(fetch_request("t", 0, bytes_min=1, wait_ms=1000) * 3)
                 readers.append(reader)
             offset = 0

@@ -18,15 +18,16 @@ TCP_LAST_ACK = "09"  # in /proc/net/tcp
 HELD_BACK_SECONDS = 1  # a broker that has taken nothing for so long takes no more
 
 
-def fill_until_held_back(client):
-    """Sends requests and reads nothing, until the broker takes no more; then replies wait in it."""
-    client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+def stalled_client(broker):
+    """Has sent requests and read nothing, until the broker took no more; so replies wait in the broker."""
+    client = Client(broker.port, receive_buffer_bytes=4096)
     client.socket.setblocking(False)
     requests = b"".join(api_versions(0, number) for number in range(1000))
     while select.select([], [client.socket], [], HELD_BACK_SECONDS)[1]:
         client.socket.send(requests)
     client.socket.setblocking(True)
     client.socket.settimeout(60)
+    return client
 
 
 def sockets_of(port):
@@ -74,8 +75,7 @@ class Stopping(unittest.TestCase):
             self.assertEqual(broker.stop(), 0)
 
     def test_replies_that_nobody_takes_are_given_up_in_time(self):
-        with Broker({"stop.drain.max.ms": "100", "socket.send.buffer.bytes": "4096"}) as broker, Client(broker.port) as client:
-            fill_until_held_back(client)
+        with Broker({"stop.drain.max.ms": "100", "socket.send.buffer.bytes": "4096"}) as broker, stalled_client(broker) as client:
             self.assertEqual(broker.stop(), 1, broker.log())
             broker.logged("stop.drain.max.ms")
             broker.logged(f"has not received all its responses listener=PLAINTEXT peer=127.0.0.1:{client.socket.getsockname()[1]} ")
@@ -90,8 +90,7 @@ class Stopping(unittest.TestCase):
             half.send(struct.pack(">i", 1000) + b"half")
             eventually(lambda: nothing_under_way(broker.port), "both sides to have taken everything")
             self.assertEqual(broker.stop(), 0, broker.log())
-        with Broker({"stop.drain.max.ms": "0", "socket.send.buffer.bytes": "4096"}) as broker, Client(broker.port) as client:
-            fill_until_held_back(client)
+        with Broker({"stop.drain.max.ms": "0", "socket.send.buffer.bytes": "4096"}) as broker, stalled_client(broker):
             self.assertEqual(broker.stop(), 1, broker.log())
 
     def test_a_client_that_has_left_without_its_responses_does_not_delay_a_stop(self):
@@ -107,16 +106,14 @@ class Stopping(unittest.TestCase):
             self.assertEqual(broker.stop(), 0, broker.log())
 
     def test_a_second_signal_stops_at_once(self):
-        with Broker({"stop.drain.max.ms": "600000", "socket.send.buffer.bytes": "4096"}) as broker, Client(broker.port) as client:
-            fill_until_held_back(client)
+        with Broker({"stop.drain.max.ms": "600000", "socket.send.buffer.bytes": "4096"}) as broker, stalled_client(broker):
             broker.signal()
             broker.logged("shutdown requested")
             broker.signal()
             self.assertEqual(broker.wait(), 1, broker.log())
 
     def test_replies_under_way_are_sent_before_the_end(self):
-        with Broker({"socket.send.buffer.bytes": "4096"}) as broker, Client(broker.port) as client:
-            fill_until_held_back(client)
+        with Broker({"socket.send.buffer.bytes": "4096"}) as broker, stalled_client(broker) as client:
             broker.signal()
             broker.logged("shutdown requested")
             taken = client.until_ended()

@@ -5,7 +5,6 @@ import os
 import pathlib
 import resource
 import select
-import socket
 import ssl
 import struct
 import subprocess
@@ -99,8 +98,7 @@ class ZeroCopyCase(unittest.TestCase):
 
     def stall(self, partition=0):
         """A consumer whose response has begun to arrive, and that does not read it."""
-        consumer = self.enterContext(Client(self.broker.port))
-        consumer.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 64 * KIB)
+        consumer = self.enterContext(Client(self.broker.port, receive_buffer_bytes=64 * KIB))
         consumer.send(fetch_request("t", partition, wait_ms=60_000, bytes_min=1))
         self.assertTrue(select.select([consumer.socket], [], [], PATIENCE_SECONDS)[0])
         return consumer

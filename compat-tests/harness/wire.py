@@ -30,8 +30,15 @@ def api_versions(version=0, correlation_id=7, body=None):
 class Client:
     """One connection. Every wait has a bound."""
 
-    def __init__(self, port, host="127.0.0.1"):
-        self.socket = socket.create_connection((host, port), timeout=PATIENCE_SECONDS)
+    def __init__(self, port, host="127.0.0.1", receive_buffer_bytes=None):
+        if receive_buffer_bytes is None:
+            self.socket = socket.create_connection((host, port), timeout=PATIENCE_SECONDS)
+        else:
+            # A buffer that shrinks after the handshake is smaller than a segment, and TCP then sends only once per 200 ms.
+            self.socket = socket.socket()
+            self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_buffer_bytes)
+            self.socket.settimeout(PATIENCE_SECONDS)
+            self.socket.connect((host, port))
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
 
     def send(self, data):
