@@ -8,17 +8,19 @@ namespace {
 std::vector<Endpoint> parse_etcd_endpoints(const Config& config, ConfigProblems& problems) {
   constexpr std::string_view kKey = "cluster.etcd.endpoints";
   std::vector<Endpoint> endpoints;
+  bool mixes_schemes = false;
   for (const std::string_view url : config.list(kKey)) {
     const auto endpoint = parse_endpoint(url.ends_with('/') ? url.substr(0, url.size() - 1) : url);
     if (!endpoint || (endpoint->name != "HTTP" && endpoint->name != "HTTPS") || endpoint->host.empty() ||
         endpoint->port == 0) {
       problems.add(problem_with_part(config, kKey, url, "must be http://HOST:PORT or https://HOST:PORT"));
     } else if (!endpoints.empty() && endpoints.front().name != endpoint->name) {
-      problems.add(problem_with(config, kKey, "must not mix http and https"));
+      mixes_schemes = true;
     } else {
       endpoints.push_back(*endpoint);
     }
   }
+  if (mixes_schemes) problems.add(problem_with(config, kKey, "must not mix http and https"));
   return endpoints;
 }
 

@@ -64,6 +64,14 @@ void name_the_node_twice(Config& config) {
   }
 }
 
+/// Does not copy the value: a long list can have a problem in every item.
+std::string describe_problem(std::string_view key, std::string_view value, std::string_view where,
+                             std::string_view why) {
+  std::string text = excerpt(key) + "=" + excerpt(shown_config_value(ConfigResource::kBroker, key, value));
+  if (!where.empty()) text.append(" (").append(where).append(")");
+  return text.append(": ").append(why);
+}
+
 }  // namespace
 
 void Config::set(ConfigEntry entry) {
@@ -122,12 +130,7 @@ LoadedConfig load_config(ConfigLayers layers) {
 }
 
 std::string problem_text(const ConfigEntry& entry, std::string_view why) {
-  std::string text =
-      excerpt(entry.key) + "=" + excerpt(shown_config_value(ConfigResource::kBroker, entry.key, entry.value));
-  if (!entry.where.empty()) text += " (" + entry.where + ")";
-  text += ": ";
-  text += why;
-  return text;
+  return describe_problem(entry.key, entry.value, entry.where, why);
 }
 
 std::string problem_with(const Config& config, std::string_view key, std::string_view why) {
@@ -136,11 +139,8 @@ std::string problem_with(const Config& config, std::string_view key, std::string
 
 std::string problem_with_part(const Config& config, std::string_view key, std::string_view part, std::string_view why) {
   const ConfigEntry* const given = config.find(key);
-  if (given == nullptr)
-    return problem_text({std::string(key), std::string(part), ConfigOrigin::kDefault, "the default"}, why);
-  ConfigEntry shown = *given;
-  shown.value = part;
-  return problem_text(shown, why);
+  if (given == nullptr) return describe_problem(key, part, "the default", why);
+  return describe_problem(given->key, part, given->where, why);
 }
 
 }  // namespace braid::broker

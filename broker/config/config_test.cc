@@ -9,6 +9,7 @@
 #include "broker/config/environment.h"
 #include "broker/config/excerpt.h"
 #include "broker/limits.h"
+#include "protocol/testing/test_allocations.h"
 
 namespace braid::broker::config_test {
 namespace {
@@ -94,6 +95,17 @@ TEST(Config, ListsTheFirstOfManyNoticesAndCountsTheOthers) {
   const LoadedConfig loaded = load_config(only_file(std::move(entries)));
   EXPECT_EQ(loaded.notices.size(), kConfigNoticesMax);
   EXPECT_EQ(loaded.notices.size() + loaded.notices.left_out(), 150'000U);
+}
+
+TEST(Config, DescribesAProblemWithoutCopyingTheValue) {
+  if (!protocol::AllocationCount::available()) GTEST_SKIP() << "a sanitizer owns malloc";
+  const std::string value(kConfigFileBytesMax, 'x');
+  Config config;
+  config.set(in_file("listeners", value));
+  const protocol::AllocationCount count;
+  EXPECT_EQ(problem_with_part(config, "listeners", "x", "is wrong"), "listeners=x (f:1): is wrong");
+  EXPECT_EQ(problem_with(config, "listeners", "is wrong"), "listeners=" + excerpt(value) + " (f:1): is wrong");
+  EXPECT_LT(count.peak_bytes(), value.size() / 2);
 }
 
 struct ExcerptCase {

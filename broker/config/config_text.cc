@@ -48,8 +48,8 @@ std::map<std::string, ShownValue> shown_values(const Config& config) {
   }
   for (const auto& [name, entry] : config.entries()) {
     const ConfigKey* key = find_setting(name).key;
-    shown[name] = {shown_config_value(ConfigResource::kBroker, name, entry.value), source_of(entry.origin), entry.where,
-                   key == nullptr ? "unknown" : to_text(key->type)};
+    shown[name] = {std::string(shown_config_value(ConfigResource::kBroker, name, entry.value)), source_of(entry.origin),
+                   entry.where, key == nullptr ? "unknown" : to_text(key->type)};
   }
   return shown;
 }

@@ -75,9 +75,11 @@ class Planner {
 
   void read_advertised(const std::vector<Endpoint>& bound) {
     constexpr std::string_view kKey = "advertised.listeners";
+    std::set<std::string_view> bound_names;
+    for (const Endpoint& endpoint : bound) bound_names.insert(endpoint.name);
     for (Endpoint& endpoint : read_endpoints(kKey)) {
       if (endpoint.host.empty()) endpoint.host = host_name_;
-      if (std::ranges::find(bound, endpoint.name, &Endpoint::name) == bound.end()) {
+      if (!bound_names.contains(endpoint.name)) {
         problem(kKey, "names " + excerpt(endpoint.name) + ", which is not among listeners");
       } else if (is_wildcard(endpoint.host)) {
         problem(kKey, "no client can connect to the wildcard address of " + excerpt(endpoint.name));

@@ -32,12 +32,12 @@ bool is_secret_config_key(std::string_view key) {
   return known != nullptr ? known->sensitive : has_name_of_secret(key);
 }
 
-std::string shown_config_value(ConfigResource type, std::string_view key, std::string_view value) {
+std::string_view shown_config_value(ConfigResource type, std::string_view key, std::string_view value) {
   const bool is_known = type == ConfigResource::kBroker
                             ? find_setting(key).key != nullptr
                             : type == ConfigResource::kBrokerLogger || find_resource_key(type, key) != nullptr;
   const bool is_hidden = !is_known || is_secret_config_key(key) || has_url_credentials(key, value);
-  return std::string(is_hidden ? kHiddenConfigValue : value);
+  return is_hidden ? kHiddenConfigValue : value;
 }
 
 }  // namespace braid::broker

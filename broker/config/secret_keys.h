@@ -16,7 +16,7 @@ inline constexpr std::string_view kHiddenConfigValue = "[hidden]";
 bool is_secret_config_key(std::string_view key);
 
 /// The value as an output may show it. Besides those of secret keys, it hides a URL with credentials and the value of
-/// an unknown key, which may be a misspelled secret.
-std::string shown_config_value(ConfigResource type, std::string_view key, std::string_view value);
+/// an unknown key, which may be a misspelled secret. The result refers to `value` or to a constant.
+std::string_view shown_config_value(ConfigResource type, std::string_view key, std::string_view value);
 
 }  // namespace braid::broker

@@ -151,6 +151,8 @@ INSTANTIATE_TEST_SUITE_P(
         RefusedCase{
             "advertised_wildcard", {{"advertised.listeners", "PLAINTEXT://0.0.0.0:1"}}, "no client can connect"},
         RefusedCase{"only_controllers", {{"controller.listener.names", "PLAINTEXT"}}, "no listener for clients"},
+        RefusedCase{
+            "mixed_etcd_schemes", {{"cluster.etcd.endpoints", "http://a:1,https://b:1,https://c:1"}}, "must not mix"},
         RefusedCase{"bad_override", {{"max.connections.per.ip.overrides", "a"}}, "ADDRESS:COUNT"},
         RefusedCase{"bad_buffer", {{"socket.send.buffer.bytes", "0"}}, "-1 or at least 1"}),
     [](const auto& given) { return given.param.name; });

@@ -98,7 +98,7 @@ void audit_changes(AuditedExchange& exchange, bool replaces) {
 void add_audited_config(AuditEntry& entry, std::string_view section, ConfigResource type, std::string_view key,
                         std::optional<std::string_view> value) {
   const std::string shown_key = audited_configs::shown_key(key);
-  std::string shown = value ? shown_config_value(type, key, *value) : std::string();
+  std::string shown(value ? shown_config_value(type, key, *value) : std::string_view());
   // A value that was not accepted may be a URL with credentials, or several joined settings that include a secret.
   if (!entry.status.ok() && shown.find_first_of("=@") != std::string::npos) shown = kHiddenConfigValue;
   if (shown_key != key || shown != value.value_or("")) entry.status.message.clear();

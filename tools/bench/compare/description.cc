@@ -16,7 +16,7 @@ std::string size_option_text(std::uint64_t bytes) {
 }
 
 std::string shown_value(const std::string& key, const std::string& value) {
-  return broker::shown_config_value(broker::ConfigResource::kBroker, key, value);
+  return std::string(broker::shown_config_value(broker::ConfigResource::kBroker, key, value));
 }
 
 std::string shell_quoted(const std::string& text) {
