@@ -159,6 +159,7 @@ storage::CleanerHost::Cleanable LogCleaner::tiered_cleanable(const Partition& pa
   // A follower does this too, because its leader's disk may have space.
   if (is_nearly_full_ && remote != nullptr && partition.view().start < remote->end) {
     local.policy.retention_bytes = 0;
+    local.frees_full_disk = true;
     local.applies_retention = true;
     local.retained_from = std::min(local.retained_from, remote->end);
   }

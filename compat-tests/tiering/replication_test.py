@@ -92,6 +92,7 @@ class Replicas(TieringCase):
             self.assertGreater(Admin(follower.port).stored("t")[0]["partition_size"], 0)
             away.rename(stored)
             await_remote_only(follower.port, "t")
+            follower.logged("of topic t because of a nearly full disk")
             self.assertGreater(Admin(leader.port).stored("t")[0]["partition_size"], 0)
 
     @unittest.skipUnless(FULL, "it starts a cluster of its own")

@@ -38,6 +38,7 @@ class CleanerHost {
     Offset high_watermark = {};       // nothing at or above it is deleted; never counts as below stable_end
     Offset retained_from{INT64_MAX};  // retention keeps the records from here on
     bool has_local_limits = false;    // the policy's retention deletes only copies of remote records
+    bool frees_full_disk = false;     // the policy's size limit is not configured: it makes room on a nearly full disk
   };
   /// Nothing for an internal partition, which the cleaner never changes.
   virtual std::optional<Cleanable> cleanable(const PartitionKey& key) = 0;

@@ -22,7 +22,8 @@ void DeletionLog::note(const SurveyedPartition& partition, Offset begin, std::in
   topic.bytes += bytes;
   topic.has_local_limits = partition.has_local_limits;
   if (reasons.time) topic.retention_ms = partition.policy.retention_ms;
-  if (reasons.size) topic.retention_bytes = partition.policy.retention_bytes;
+  if (reasons.size && partition.frees_full_disk) topic.freed_full_disk = true;
+  if (reasons.size && !partition.frees_full_disk) topic.retention_bytes = partition.policy.retention_bytes;
   topic.expired_on_arrival = topic.expired_on_arrival || reasons.expired_on_arrival;
 }
 
@@ -63,7 +64,10 @@ std::string DeletionLog::describe(const std::string& topic, const Pending& delet
   if (deleted.retention_ms >= 0) text += "retention.ms=" + to_string(deleted.retention_ms);
   if (deleted.retention_ms >= 0 && deleted.retention_bytes >= 0) text += deleted.is_remote ? " or " : " and ";
   if (deleted.retention_bytes >= 0) text += "retention.bytes=" + to_string(deleted.retention_bytes);
-  if (deleted.has_local_limits) text += " (for a tiered topic, these are its local limits)";
+  const bool names_limit = deleted.retention_ms >= 0 || deleted.retention_bytes >= 0;
+  if (names_limit && deleted.has_local_limits) text += " (for a tiered topic, these are its local limits)";
+  if (names_limit && deleted.freed_full_disk) text += " and ";
+  if (deleted.freed_full_disk) text += "a nearly full disk (the bucket keeps the records)";
   std::size_t count = 0;
   for (const auto& [queue, range] : deleted.ranges) {
     if (count == kLoggedPartitionsMax) break;

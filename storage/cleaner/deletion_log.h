@@ -37,6 +37,7 @@ class DeletionLog {
     std::int64_t retention_ms = -1;  // the limits that caused a deletion
     std::int64_t retention_bytes = -1;
     bool has_local_limits = false;
+    bool freed_full_disk = false;
     bool expired_on_arrival = false;
     bool is_remote = false;
   };

@@ -215,6 +215,26 @@ TEST(DeletionLog, MentionsLocalLimitsOnlyForTopicsThatHaveThem) {
             "local limits): offsets 0 to 2 of partition 0");
 }
 
+TEST(DeletionLog, NamesAFullDiskInsteadOfTheSizeLimitThatFreesIt) {
+  DeletionLog log;
+  SurveyedPartition partition{.topic_name = "full",
+                              .has_local_limits = true,
+                              .frees_full_disk = true,
+                              .policy = {.retention_ms = 7, .retention_bytes = 0}};
+  partition.entry.start = Offset{3};
+  log.note(partition, Offset{0}, 90, {.size = true});
+  partition.topic_name = "both";
+  log.note(partition, Offset{0}, 90, {.time = true, .size = true});
+  const std::vector<DeletionLog::Line> lines = log.take_lines(0);
+  ASSERT_EQ(lines.size(), 2U);
+  EXPECT_EQ(lines[0].text,
+            "retention deleted 90 bytes of topic full because of a nearly full disk (the bucket keeps the records): "
+            "offsets 0 to 2 of partition 0");
+  EXPECT_EQ(lines[1].text,
+            "retention deleted 90 bytes of topic both because of retention.ms=7 (for a tiered topic, these are its "
+            "local limits) and a nearly full disk (the bucket keeps the records): offsets 0 to 2 of partition 0");
+}
+
 TEST(DeletionLog, NamesTheLimitsOfARemoteDeletion) {
   DeletionLog log;
   log.note_remote("size", QueueId{0}, {Offset{0}, Offset{3}}, -1, 100);

@@ -72,6 +72,7 @@ Result<Survey> StoreAccess::survey(std::span<const SharedFile> files, std::span<
       partition.retained_from = cleanable->retained_from;
       partition.applies_retention = cleanable->applies_retention;
       partition.has_local_limits = cleanable->has_local_limits;
+      partition.frees_full_disk = cleanable->frees_full_disk;
       partition.duplicates = find_duplicates(store_.layout(), partition, newest);
     }
     counters_.surveyed_spans += std::ssize(partition.spans) + std::ssize(partition.duplicates);

@@ -21,6 +21,7 @@ struct SurveyedPartition {
   bool internal = false;
   bool applies_retention = true;
   bool has_local_limits = false;
+  bool frees_full_disk = false;
   CleaningPolicy configured = {};
   CleaningPolicy policy = {};  // as configured, less what is on hold
   Offset stable_end = {};
