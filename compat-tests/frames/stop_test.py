@@ -96,12 +96,10 @@ class Stopping(unittest.TestCase):
     def test_a_client_that_has_left_without_its_responses_does_not_delay_a_stop(self):
         """After the client's FIN, the kernel reports a reset as the end of input, and the unsent bytes as still queued."""
         with Broker({"socket.send.buffer.bytes": str(MIB)}) as broker:
-            with socket.socket() as client:
-                client.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1024)
-                client.connect(("127.0.0.1", broker.port))
-                client.sendall(b"".join(api_versions(0, number) for number in range(50)))
+            with Client(broker.port, receive_buffer_bytes=1024) as client:
+                client.socket.sendall(b"".join(api_versions(0, number) for number in range(50)))
                 eventually(lambda: any(int(row[4][:8], 16) > 4096 for row in sockets_of(broker.port)), "responses in the broker's socket")
-                client.shutdown(socket.SHUT_WR)
+                client.socket.shutdown(socket.SHUT_WR)
                 eventually(lambda: any(row[3] == TCP_LAST_ACK for row in sockets_of(broker.port)), "the broker to close its side")
             self.assertEqual(broker.stop(), 0, broker.log())
 
