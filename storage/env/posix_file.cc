@@ -1,6 +1,7 @@
 #include "storage/env/posix_file.h"
 
 #include <fcntl.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -27,16 +28,25 @@ Result<std::size_t> count(ssize_t result) {
   return static_cast<std::size_t>(result);
 }
 
-/// Whether the page cache holds all of these sample positions. False where the file system cannot tell.
-bool are_cached(int descriptor, std::initializer_list<std::uint64_t> positions) {
-  return std::ranges::all_of(positions, [&](std::uint64_t at) {
-    std::byte sample{};
-    const iovec into{&sample, 1};
-    return ::preadv2(descriptor, &into, 1, static_cast<off_t>(at), RWF_NOWAIT) >= 0;
-  });
+}  // namespace
+
+std::uint64_t thread_disk_read_bytes() {
+  constexpr std::uint64_t kUsageBlockBytes = 512;
+  rusage usage{};
+  return ::getrusage(RUSAGE_THREAD, &usage) == 0 ? static_cast<std::uint64_t>(usage.ru_inblock) * kUsageBlockBytes : 0;
 }
 
-}  // namespace
+// RWF_NOWAIT may start the disk read of a missing page, and succeeds if that completes before the kernel checks the
+// page. So a success counts only if no block was requested. mincore would need a mapping, which slows warm reads.
+bool are_cached(int descriptor, std::initializer_list<std::uint64_t> positions, int read_flags) {
+  const auto is_readable = [&](std::uint64_t at) {
+    std::byte sample{};
+    const iovec into{&sample, 1};
+    return ::preadv2(descriptor, &into, 1, static_cast<off_t>(at), read_flags) >= 0;
+  };
+  const std::uint64_t read_before = thread_disk_read_bytes();
+  return std::ranges::all_of(positions, is_readable) && thread_disk_read_bytes() == read_before;
+}
 
 PosixFile::PosixFile(Descriptor descriptor, bool direct, std::shared_ptr<PosixPageFetcher> fetcher)
     : File(direct), descriptor_(std::move(descriptor)), fetcher_(std::move(fetcher)) {}

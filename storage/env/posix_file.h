@@ -1,9 +1,12 @@
 #pragma once
 
+#include <sys/uio.h>
+
 #include <atomic>
 #include <cerrno>
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 #include <memory>
 #include <span>
 
@@ -43,6 +46,13 @@ class PosixFile final : public File {
   const std::shared_ptr<PosixPageFetcher> fetcher_;
   std::atomic<bool> is_fetched_{false};
 };
+
+/// What the kernel has requested from block devices for the calling thread, including read-ahead.
+std::uint64_t thread_disk_read_bytes();
+
+/// Whether the page cache already held all of these sample positions. False where the file system cannot tell. With
+/// `read_flags` 0, a test sees what happens when the disk responds at once.
+bool are_cached(int descriptor, std::initializer_list<std::uint64_t> positions, int read_flags = RWF_NOWAIT);
 
 /// Calls `call` until it is not interrupted, at most kInterruptionsMax times; -1 and errno as the system call leaves
 /// them.

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "storage/env/descriptor.h"
+#include "storage/env/posix_file.h"
 #include "storage/testing/env/file_text.h"
 #include "storage/testing/env/temporary_directory.h"
 
@@ -120,6 +121,21 @@ TEST(PosixFileSystem, ReadsAheadIntoThePageCache) {
   file->read_ahead(31 * kMiB, 2 * kMiB);  // beyond the end there is nothing
   EXPECT_TRUE(seen.comes_into_memory(8 * kMiB, 3 * kMiB));
   EXPECT_TRUE(seen.comes_into_memory(31 * kMiB, kMiB));
+}
+
+TEST(PosixFileSystem, PagesThatTheCacheCheckItselfLoadsDoNotCountAsCached) {
+  const TemporaryDirectory directory;
+  const auto files = *open_posix_file_system(directory.path());
+  const CachedFile seen(*files, directory.path(), "f", kMiB);
+  if (!seen.is_absent()) GTEST_SKIP() << "not run: these files never leave memory";
+  const auto file = *files->open("f", {.mode = OpenMode::kWrite});
+  constexpr int kBlockingReads = 0;
+  const std::uint64_t read_before = thread_disk_read_bytes();
+  const bool was_cached = are_cached(file->descriptor(), {0, kMiB / 2}, kBlockingReads);
+  if (thread_disk_read_bytes() == read_before) GTEST_SKIP() << "not run: this file system does not count disk reads";
+  EXPECT_FALSE(was_cached);
+  expect_ok(file->write(0, as_bytes(std::string(kMiB, 'y'))));  // the kernel does not evict dirty pages
+  EXPECT_TRUE(are_cached(file->descriptor(), {0, kMiB / 2}, kBlockingReads));
 }
 
 TEST(PosixFileSystem, AClosedFileIsNotReadAhead) {

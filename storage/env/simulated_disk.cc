@@ -1,7 +1,5 @@
 #include "storage/env/simulated_disk.h"
 
-#include <sys/resource.h>
-
 #include <algorithm>
 #include <map>
 #include <mutex>
@@ -14,17 +12,11 @@
 #include "storage/env/io_scheduler.h"
 #include "storage/env/mapping_limits.h"
 #include "storage/env/passing_file_system.h"
+#include "storage/env/posix_file.h"
 #include "storage/env/posix_paced_reads.h"
 
 namespace braid::storage {
 namespace {
-
-/// What the kernel has requested from block devices for the calling thread, including read-ahead.
-std::uint64_t thread_disk_read_bytes() {
-  constexpr std::uint64_t kSectorBytes = 512;
-  rusage usage{};
-  return ::getrusage(RUSAGE_THREAD, &usage) == 0 ? static_cast<std::uint64_t>(usage.ru_inblock) * kSectorBytes : 0;
-}
 
 /// The queue of a simulated disk. Each submit function returns when its work will be complete. Thread-safe.
 class DiskQueue {
