@@ -50,8 +50,8 @@ class PosixFile final : public File {
 /// What the kernel has requested from block devices for the calling thread, including read-ahead.
 std::uint64_t thread_disk_read_bytes();
 
-/// Whether the page cache already held all of these sample positions. False where the file system cannot tell. With
-/// `read_flags` 0, a test sees what happens when the disk responds at once.
+/// Whether the page cache already held all of these sample positions. False where the file system cannot tell, or if a
+/// sample makes the kernel read ahead. With `read_flags` 0, a test sees what happens when the disk responds at once.
 bool are_cached(int descriptor, std::initializer_list<std::uint64_t> positions, int read_flags = RWF_NOWAIT);
 
 /// Calls `call` until it is not interrupted, at most kInterruptionsMax times; -1 and errno as the system call leaves
