@@ -309,7 +309,8 @@ Result<void> Cleaner::announce_grace_period(const Survey& survey) {
   for (const SurveyedPartition& partition : survey) {
     const TopicId& topic = partition.entry.key.topic;
     if (!grace_.topics.contains(topic) || announced.contains(topic) || partition.spans.empty()) continue;
-    if (partition.has_local_limits) continue;  // tiered storage names the topics that will lose remote records
+    // Tiered storage names the topics that will lose remote records.
+    if (partition.has_local_limits || partition.frees_full_disk) continue;
     const bool expires = retention_.would_expire(partition, later_by(now_ms(), settings_.grace_ms - grace_.elapsed_ms));
     TRY_DO(host_.pause(0));  // a shutdown also makes the read fail
     if (!expires && !partition.policy.compacts) continue;

@@ -117,6 +117,20 @@ TEST_P(TopicRetention, AClockJumpAcrossARestartStartsAGracePeriod) {
   expect_contents(1, {});
 }
 
+TEST_P(TopicRetention, AGracePeriodDoesNotReportFreeingAFullDiskAsALoss) {
+  world.cleaner_settings.grace_ms = kHourMs;
+  for (const int topic : {1, 2}) {
+    world.create(topic, {{.retention_bytes = 0}});
+    fill(topic, 3, 10);
+  }
+  world.frees_full_disk.insert(CleanedStore::topic_id(2));
+  ASSERT_TRUE(remove_tree(disk, std::string(kCleanerStatePath)).has_value());
+  restart();
+  world.clean();
+  EXPECT_NE(world.messages.find("topic t1 will lose records"), std::string::npos) << world.messages;
+  EXPECT_EQ(world.messages.find("topic t2 will lose records"), std::string::npos) << world.messages;
+}
+
 TEST_P(TopicRetention, AnUpgradeHoldsExistingTopicsUntilTheOperatorEndsIt) {
   world.cleaner_settings.grace_ms = kHourMs;
   world.create(1, {{.retention_bytes = 0}});

@@ -208,7 +208,9 @@ class CleanedStore final : public CleanerHost, public protocol::Clock {
     if (policy == policies.end()) return std::nullopt;
     const Offset end = std::min(high_watermark, store->view(*store->find(key.topic, key.queue)).end);
     const Offset stable = !unstable_topic || key.topic == topic_id(*unstable_topic) ? std::min(stable_end, end) : end;
-    return Cleanable{policy->second, stable, !followed.contains(key.topic), end};
+    Cleanable partition{policy->second, stable, !followed.contains(key.topic), end};
+    partition.frees_full_disk = frees_full_disk.contains(key.topic);
+    return partition;
   }
   CompactionConstraints constraints(const PartitionKey& /*key*/, Offset /*begin*/, Offset /*end*/) override {
     return known;
@@ -240,6 +242,7 @@ class CleanedStore final : public CleanerHost, public protocol::Clock {
   std::optional<int> unstable_topic;  // if set, stable_end applies to it alone
   Offset high_watermark{INT64_MAX};
   std::set<TopicId> followed;
+  std::set<TopicId> frees_full_disk;
   std::int64_t wall_ms = 1'700'000'000'000;
   std::int64_t uptime_ms = 0;
   std::function<void()> between_jobs;           // what clients do while the cleaner works
