@@ -339,7 +339,9 @@ class Outputs(AuditCase):
         require(client, "alter_user_scram_credentials", 0, upsertions=[credential(f"user{number}") for number in range(50)])
         create(client, "last")
         self.assertEqual(broker.stop(), 0)
-        self.assertEqual(len(set(re.findall(r"User:user\d+|Topic:last", os.read(reader, 4096).decode() + broker.log()))), 51)
+        complete_lines = "".join(os.read(reader, 4096).decode().rpartition("\n")[:2])  # the hung write can end anywhere in a line
+        self.assertEqual(set(re.findall(r"User:user\d+|Topic:last", complete_lines + broker.log())),
+                         {f"User:user{number}" for number in range(50)} | {"Topic:last"})
 
     def test_an_unwritable_file_prevents_the_start(self):
         for path, cause in ((self.directory, "Is a directory"), (self.directory / "missing/audit.log", "No such file")):
