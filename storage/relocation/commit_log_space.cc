@@ -89,10 +89,11 @@ class CommitLogSpace final : public LayoutSpace {
   FileDrops drops() const override { return store_.state().drops(); }
   void forget_drops(LogPosition end) override { store_.forget_drops(end); }
   Punch prepare_punch() const override {
-    return [&files = files_, dead = DeadEntries(store_.state(), store_.identity().seed)](
-               LogPosition file, LentBytes lent, const std::function<Result<void>()>& proceed) {
-      return dead.punch(files, file, lent, proceed);
-    };
+    return
+        [&files = files_, &log_files = store_.log_files(), dead = DeadEntries(store_.state(), store_.identity().seed)](
+            LogPosition file, LentBytes lent, const std::function<Result<void>()>& proceed) {
+          return dead.punch(files, log_files, file, lent, proceed);
+        };
   }
   std::int64_t reserve_bytes() const override { return store_.background().space_reserve().held_bytes(); }
   Result<void> release_reserve() override { return store_.background().space_reserve().release(); }

@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -18,16 +19,21 @@ namespace braid::storage {
 class TestStore {
  public:
   TestStore() { open(); }
+  /// The store uses the file system that `wrap` puts on top of files().
+  explicit TestStore(const std::function<std::unique_ptr<FileSystem>(FileSystem&)>& wrap) : wrapper_(wrap(files_)) {
+    open();
+  }
 
   CommitLogStore& store() { return *store_; }
   MemoryFileSystem& files() { return files_; }
+  FileSystem& store_files() { return wrapper_ ? *wrapper_ : files_; }
   StoreModel& model() { return model_; }
   const RecoveryReport& report() const { return store_->report(); }
 
   /// Whether it opened; the store before is gone as if killed.
   bool open() {
     store_.reset();
-    auto opened = CommitLogStore::open(files_, options_, {});
+    auto opened = CommitLogStore::open(store_files(), options_, {});
     error_ = opened.has_error() ? opened.error() : boost::system::error_code();
     if (opened.has_value()) store_ = *std::move(opened);
     return store_ != nullptr;
@@ -103,6 +109,7 @@ class TestStore {
 
  private:
   MemoryFileSystem files_;
+  std::unique_ptr<FileSystem> wrapper_;
   CommitLogOptions options_ = small_store_options();
   std::unique_ptr<CommitLogStore> store_;
   StoreModel model_;

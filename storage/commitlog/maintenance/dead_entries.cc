@@ -71,9 +71,9 @@ Result<void> DeadEntries::replace(HolePuncher& puncher, LogPosition file, const 
   return puncher.replace(encode(mark, seed_), payload);
 }
 
-Result<PunchOutcome> DeadEntries::punch(FileSystem& files, LogPosition file, LentBytes lent,
+Result<PunchOutcome> DeadEntries::punch(FileSystem& files, OpenFiles& log_files, LogPosition file, LentBytes lent,
                                         const std::function<Result<void>()>& proceed) const {
-  TRY(const std::unique_ptr<File> opened, files.open(log_file_path(file), {.mode = OpenMode::kWrite}));
+  TRY(const std::shared_ptr<File> opened, log_files.open_to_write(log_file_path(file), false));
   TRY(std::optional<HolePuncher> puncher, HolePuncher::begin(files, log_file_path(file), *opened, lent));
   if (!puncher) return PunchOutcome::kPostponed;
   HeaderWindow headers(*opened, file, seed_);

@@ -10,6 +10,7 @@
 #include "storage/commitlog/state/shard_state.h"
 #include "storage/env/file_system.h"
 #include "storage/env/hole_puncher.h"
+#include "storage/env/open_files.h"
 #include "storage/types.h"
 
 namespace braid::storage {
@@ -24,7 +25,7 @@ class DeadEntries {
 
   /// Any thread. It is postponed if the file may not be changed now. `proceed` is called regularly, and its error ends
   /// the work.
-  Result<PunchOutcome> punch(FileSystem& files, LogPosition file, LentBytes lent,
+  Result<PunchOutcome> punch(FileSystem& files, OpenFiles& log_files, LogPosition file, LentBytes lent,
                              const std::function<Result<void>()>& proceed) const;
 
  private:

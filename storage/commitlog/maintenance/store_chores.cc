@@ -53,7 +53,13 @@ Result<void> RemoveFiles::work() {
     const bool is_kept = pooled_.size() < places && is_of_use(path);
     const auto gone = is_kept ? files_.rename(path, pooled_file_path(file)) : files_.remove_file(path);
     if (gone.has_error() && !is_missing(gone.error())) return gone;
-    if (is_kept && gone.has_value()) pooled_.push_back(file);
+    open_files_.forget(path);  // another thread may have opened the file before its name was gone
+    if (!is_kept || gone.has_error()) continue;
+    if (open_files_.is_used(path)) {
+      TRY_DO(files_.remove_file(pooled_file_path(file)));
+    } else {
+      pooled_.push_back(file);
+    }
   }
   // Before the pool's files become others: else one could come back under its old name as what it is then.
   TRY_DO(files_.sync_directory("commitlog"));
