@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "protocol/records/record_batch.h"
+#include "storage/batches/gap_batch.h"
 #include "storage/errors.h"
-#include "storage/gap_batch.h"
 
 namespace braid::storage {
 

@@ -12,11 +12,11 @@
 #include "protocol/base/clock.h"
 #include "protocol/base/recycled_memory.h"
 #include "protocol/base/result.h"
+#include "storage/batches/read_budget.h"
 #include "storage/env/mapping_set.h"
-#include "storage/file_position.h"
-#include "storage/read_budget.h"
-#include "storage/reservation.h"
-#include "storage/segment_policy.h"
+#include "storage/files/file_position.h"
+#include "storage/space/reservation.h"
+#include "storage/space/segment_policy.h"
 #include "storage/types.h"
 
 /// What the broker sees of a shard's storage, whatever the layout on disk. docs/internals/storage.md tells the story;

@@ -5,7 +5,7 @@
 #include "protocol/records/compression.h"
 #include "protocol/records/decompression.h"
 #include "protocol/records/record_errors.h"
-#include "storage/batch_loan.h"
+#include "storage/batches/batch_loan.h"
 
 namespace braid::broker {
 

@@ -14,7 +14,7 @@
 #include "broker/limits.h"
 #include "broker/runtime/large_block_pool.h"
 #include "broker/runtime/thread_plan.h"
-#include "storage/cleaner/policy.h"
+#include "storage/cleaner/survey/policy.h"
 #include "storage/limits.h"
 
 namespace braid::broker {

@@ -11,7 +11,7 @@
 
 #include "broker/config/config.h"
 #include "broker/config/listeners.h"
-#include "storage/layout_kind.h"
+#include "storage/files/layout_kind.h"
 
 namespace braid::broker {
 

@@ -12,7 +12,7 @@
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
 #include "storage/commitlog/maintenance/space_reserve.h"
-#include "storage/resource_shortage.h"
+#include "storage/env/resource_shortage.h"
 
 namespace braid::broker {
 

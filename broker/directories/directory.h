@@ -14,7 +14,7 @@
 #include "broker/directories/disks/opened_directories.h"
 #include "broker/directories/log_cleaner.h"
 #include "broker/runtime/trigger.h"
-#include "storage/store_threads.h"
+#include "storage/threads/store_threads.h"
 
 namespace braid::broker {
 

@@ -25,7 +25,7 @@
 #include "broker/partition/log_figures.h"
 #include "broker/partition/topic_counters.h"
 #include "storage/cleaner/cleaner.h"
-#include "storage/log_footprint.h"
+#include "storage/statistics/log_footprint.h"
 
 namespace braid::broker {
 

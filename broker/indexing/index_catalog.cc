@@ -7,7 +7,7 @@
 #include "broker/partition/epoch_end.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/stored_partitions.h"
-#include "storage/cleaner/policy.h"
+#include "storage/cleaner/survey/policy.h"
 #include "storage/consumequeue/tag_hash.h"
 #include "storage/relocation/relocating_store.h"
 

@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "protocol/base/clock.h"
-#include "storage/counted_histogram.h"
+#include "storage/statistics/counted_histogram.h"
 
 namespace braid::broker {
 

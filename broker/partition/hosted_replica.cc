@@ -7,9 +7,9 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/replication/machine/replicator.h"
 #include "protocol/base/errc.h"
+#include "storage/batches/gap_batch.h"
 #include "storage/consumequeue/consume_queue_format.h"
 #include "storage/errors.h"
-#include "storage/gap_batch.h"
 #include "storage/segment/segment_format.h"
 
 namespace braid::broker {

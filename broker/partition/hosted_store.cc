@@ -16,8 +16,8 @@
 #include "protocol/base/check.h"
 #include "storage/errors.h"
 #include "storage/index/record_tag.h"
-#include "storage/resume_advice.h"
-#include "storage/store_threads.h"
+#include "storage/offsets/resume_advice.h"
+#include "storage/threads/store_threads.h"
 
 namespace braid::broker {
 namespace {

@@ -16,8 +16,8 @@
 #include "broker/partition/partition.h"
 #include "broker/partition/producer_keeper.h"
 #include "broker/partition/store_set.h"
-#include "storage/counted_histogram.h"
 #include "storage/log_store.h"
+#include "storage/statistics/counted_histogram.h"
 
 namespace braid::broker {
 

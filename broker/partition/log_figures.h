@@ -1,7 +1,7 @@
 #pragma once
 
 #include "storage/log_store.h"
-#include "storage/store_threads.h"
+#include "storage/threads/store_threads.h"
 
 namespace braid::broker {
 

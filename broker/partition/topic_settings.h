@@ -10,7 +10,7 @@
 #include "broker/config/resource_key.h"
 #include "protocol/records/batch_validation.h"
 #include "protocol/records/recompression.h"
-#include "storage/cleaner/policy.h"
+#include "storage/cleaner/survey/policy.h"
 #include "storage/flush_policy.h"
 
 namespace braid::broker {

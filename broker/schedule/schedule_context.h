@@ -14,7 +14,7 @@
 #include "broker/schedule/limits.h"
 #include "broker/schedule/schedule_call.h"
 #include "broker/schedule/scheduler_ports.h"
-#include "storage/counted_histogram.h"
+#include "storage/statistics/counted_histogram.h"
 
 namespace braid::broker {
 

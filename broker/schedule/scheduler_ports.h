@@ -15,7 +15,7 @@
 #include "broker/schedule/schedule_call.h"
 #include "protocol/base/clock.h"
 #include "protocol/records/record_scanner.h"
-#include "storage/aborted_transaction.h"
+#include "storage/offsets/aborted_transaction.h"
 
 /// What goes into a Scheduler's step, and what comes out.
 namespace braid::broker {

@@ -29,9 +29,9 @@
 #include "protocol/messages/00_produce.h"
 #include "protocol/messages/header_request.h"
 #include "protocol/records/record_batch.h"
-#include "storage/doorbell.h"
 #include "storage/env/aligned_buffer.h"
 #include "storage/env/posix_file_system.h"
+#include "storage/threads/doorbell.h"
 #include "tools/bench/client/frames.h"
 
 namespace braid::bench {

@@ -23,10 +23,10 @@
 #include "storage/env/posix_file_system.h"
 #include "storage/env/split_mix.h"
 #include "storage/layout/open_store.h"
-#include "storage/store_threads.h"
 #include "storage/testing/test_batch.h"
 #include "storage/testing/test_clock.h"
 #include "storage/testing/test_lane.h"
+#include "storage/threads/store_threads.h"
 
 namespace braid::storage {
 namespace {

@@ -10,18 +10,18 @@
 #include <vector>
 
 #include "protocol/base/clock.h"
-#include "storage/cleaner/arrival_times.h"
-#include "storage/cleaner/compaction.h"
-#include "storage/cleaner/grace_period.h"
-#include "storage/cleaner/log_erasure.h"
-#include "storage/cleaner/planner.h"
-#include "storage/cleaner/punching.h"
-#include "storage/cleaner/relocation.h"
-#include "storage/cleaner/repeated_warning.h"
-#include "storage/cleaner/retention.h"
-#include "storage/cleaner/shrinking.h"
-#include "storage/cleaner/space_report.h"
-#include "storage/cleaner/store_access.h"
+#include "storage/cleaner/compaction/compaction.h"
+#include "storage/cleaner/erasure/log_erasure.h"
+#include "storage/cleaner/erasure/punching.h"
+#include "storage/cleaner/erasure/shrinking.h"
+#include "storage/cleaner/job/repeated_warning.h"
+#include "storage/cleaner/job/store_access.h"
+#include "storage/cleaner/plan/planner.h"
+#include "storage/cleaner/relocation/relocation.h"
+#include "storage/cleaner/retention/arrival_times.h"
+#include "storage/cleaner/retention/grace_period.h"
+#include "storage/cleaner/retention/retention.h"
+#include "storage/cleaner/survey/space_report.h"
 
 namespace braid::storage {
 

@@ -5,9 +5,9 @@
 #include <map>
 #include <string>
 
+#include "storage/cleaner/job/repeated_warning.h"
 #include "storage/cleaner/limits.h"
-#include "storage/cleaner/planner.h"
-#include "storage/cleaner/repeated_warning.h"
+#include "storage/cleaner/plan/planner.h"
 #include "storage/testing/cleaned_store.h"
 
 namespace braid::storage {

@@ -13,13 +13,13 @@
 #include <utility>
 #include <vector>
 
-#include "storage/cleaner/space_report.h"
+#include "storage/cleaner/survey/space_report.h"
 #include "storage/commitlog/maintenance/space_reserve.h"
 #include "storage/env/passing_file_system.h"
 #include "storage/inspect/verify_shard.h"
+#include "storage/space/volume_sizes.h"
 #include "storage/testing/cleaned_store.h"
 #include "storage/testing/inspect_lines.h"
-#include "storage/volume_sizes.h"
 
 namespace braid::storage {
 namespace {

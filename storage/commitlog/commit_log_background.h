@@ -13,8 +13,8 @@
 #include "storage/commitlog/maintenance/slice_digests.h"
 #include "storage/commitlog/maintenance/tag_backfill.h"
 #include "storage/commitlog/write/log_writer.h"
-#include "storage/concurrent_work.h"
-#include "storage/spare_file.h"
+#include "storage/space/spare_file.h"
+#include "storage/threads/concurrent_work.h"
 
 namespace braid::storage {
 

@@ -9,8 +9,8 @@
 #include "storage/commitlog/commit_log_store.h"
 #include "storage/commitlog/recovery/queue_check.h"
 #include "storage/errors.h"
-#include "storage/store_lock.h"
-#include "storage/volume_sizes.h"
+#include "storage/files/store_lock.h"
+#include "storage/space/volume_sizes.h"
 
 namespace braid::storage {
 namespace {

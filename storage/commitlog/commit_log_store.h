@@ -10,8 +10,8 @@
 #include "storage/commitlog/commit_log_background.h"
 #include "storage/commitlog/open_shard.h"
 #include "storage/commitlog/read/log_browser.h"
-#include "storage/log_footprint.h"
 #include "storage/log_store.h"
+#include "storage/statistics/log_footprint.h"
 
 namespace braid::storage {
 

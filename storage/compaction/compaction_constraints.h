@@ -4,7 +4,7 @@
 #include <map>
 #include <vector>
 
-#include "storage/aborted_transaction.h"
+#include "storage/offsets/aborted_transaction.h"
 #include "storage/types.h"
 
 namespace braid::storage {

@@ -11,9 +11,9 @@
 #include "protocol/base/check.h"
 #include "storage/consumequeue/limits.h"
 #include "storage/consumequeue/queue_times_format.h"
+#include "storage/env/resource_shortage.h"
 #include "storage/errors.h"
 #include "storage/limits.h"
-#include "storage/resource_shortage.h"
 
 namespace braid::storage {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "protocol/wire/reader.h"
 #include "storage/errors.h"
-#include "storage/number_file.h"
+#include "storage/files/number_file.h"
 
 namespace braid::storage {
 

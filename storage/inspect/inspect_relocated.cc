@@ -8,9 +8,9 @@
 #include "protocol/base/printable.h"
 #include "protocol/records/body_stream.h"
 #include "protocol/records/record_batch.h"
+#include "storage/files/store_lock.h"
 #include "storage/inspect/inspect_partitions.h"
 #include "storage/inspect/shard_snapshot.h"
-#include "storage/store_lock.h"
 
 namespace braid::storage {
 namespace {

@@ -9,16 +9,16 @@
 #include <utility>
 #include <vector>
 
+#include "storage/cleaner/deadlines/log_deadlines.h"
 #include "storage/cleaner/limits.h"
-#include "storage/cleaner/log_deadlines.h"
-#include "storage/cleaner/space_report.h"
+#include "storage/cleaner/survey/space_report.h"
+#include "storage/files/number_file.h"
 #include "storage/inspect/inspect_directory.h"
 #include "storage/inspect/json_row.h"
 #include "storage/inspect/log_source.h"
 #include "storage/inspect/read_only_files.h"
 #include "storage/inspect/shard_snapshot.h"
 #include "storage/layout/offline_store.h"
-#include "storage/number_file.h"
 
 namespace braid::storage {
 namespace {

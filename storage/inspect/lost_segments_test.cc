@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "storage/gap_batch.h"
+#include "storage/batches/gap_batch.h"
 #include "storage/inspect/inspect_partitions.h"
 #include "storage/inspect/rebuild_catalog.h"
 #include "storage/segment/dead_batches.h"

@@ -14,6 +14,8 @@
 #include "storage/env/file_syncs.h"
 #include "storage/env/whole_file.h"
 #include "storage/errors.h"
+#include "storage/files/number_file.h"
+#include "storage/files/store_lock.h"
 #include "storage/inspect/json_row.h"
 #include "storage/inspect/read_only_files.h"
 #include "storage/inspect/rebuild_copies.h"
@@ -22,12 +24,10 @@
 #include "storage/layout/offline_store.h"
 #include "storage/layout/overlay_file_system.h"
 #include "storage/limits.h"
-#include "storage/number_file.h"
 #include "storage/partition/catalog.h"
 #include "storage/partition/partition_directory.h"
 #include "storage/relocation/catalog_check.h"
 #include "storage/relocation/relocation_catalog.h"
-#include "storage/store_lock.h"
 
 namespace braid::storage {
 namespace {

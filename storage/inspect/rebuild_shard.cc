@@ -18,9 +18,9 @@
 #include "storage/env/file_system.h"
 #include "storage/env/open_files.h"
 #include "storage/errors.h"
+#include "storage/files/store_lock.h"
 #include "storage/inspect/json_row.h"
 #include "storage/limits.h"
-#include "storage/store_lock.h"
 
 namespace braid::storage {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "protocol/base/check.h"
 #include "protocol/records/record_batch.h"
-#include "storage/epoch_history.h"
+#include "storage/offsets/epoch_history.h"
 
 namespace braid::storage {
 namespace {

@@ -3,7 +3,7 @@
 #include <memory>
 #include <utility>
 
-#include "storage/background_work.h"
+#include "storage/threads/background_work.h"
 
 namespace braid::storage {
 

@@ -2,9 +2,9 @@
 
 #include <cstddef>
 
-#include "storage/background_work.h"
 #include "storage/errors.h"
 #include "storage/log_store.h"
+#include "storage/threads/background_work.h"
 
 namespace braid::storage {
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "storage/commitlog/commit_log_store.h"
-#include "storage/layout_kind.h"
+#include "storage/files/layout_kind.h"
 #include "storage/partition/partition_store.h"
 
 namespace braid::storage {

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "storage/env/file_system.h"
-#include "storage/epoch_history.h"
 #include "storage/log_store.h"
+#include "storage/offsets/epoch_history.h"
 #include "storage/segment/segment_format.h"
 
 namespace braid::storage {

@@ -11,8 +11,8 @@
 
 #include "protocol/records/record_batch.h"
 #include "storage/env/file_syncs.h"
-#include "storage/loss_mark.h"
-#include "storage/resume_advice.h"
+#include "storage/files/loss_mark.h"
+#include "storage/offsets/resume_advice.h"
 
 namespace braid::storage {
 namespace {

@@ -8,8 +8,8 @@
 #include <string_view>
 
 #include "protocol/base/clock.h"
-#include "storage/counted_histogram.h"
 #include "storage/env/passing_file_system.h"
+#include "storage/statistics/counted_histogram.h"
 
 namespace braid::storage {
 

@@ -11,12 +11,12 @@
 #include <utility>
 #include <vector>
 
-#include "storage/background_work.h"
 #include "storage/partition/partition_store.h"
 #include "storage/testing/env/memory_file_system.h"
 #include "storage/testing/random_operations.h"
 #include "storage/testing/random_seed.h"
 #include "storage/testing/small_partition_store.h"
+#include "storage/threads/background_work.h"
 
 namespace braid::storage::partition_crash_test {
 namespace {

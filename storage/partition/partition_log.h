@@ -10,7 +10,7 @@
 
 #include "storage/partition/catalog.h"
 #include "storage/segment/segment.h"
-#include "storage/segment_policy.h"
+#include "storage/space/segment_policy.h"
 
 namespace braid::storage {
 

@@ -9,7 +9,7 @@
 
 #include "storage/env/file_syncs.h"
 #include "storage/errors.h"
-#include "storage/loss_mark.h"
+#include "storage/files/loss_mark.h"
 #include "storage/partition/lost_segments.h"
 #include "storage/partition/partition_directory.h"
 #include "storage/segment/set_aside.h"

@@ -11,14 +11,14 @@
 #include <utility>
 #include <vector>
 
-#include "storage/background_work.h"
-#include "storage/log_footprint.h"
 #include "storage/log_store.h"
+#include "storage/offsets/start_offset.h"
 #include "storage/partition/metered_file_system.h"
 #include "storage/partition/partition_recovery.h"
 #include "storage/partition/partition_writer.h"
 #include "storage/partition/recent_batches.h"
-#include "storage/start_offset.h"
+#include "storage/statistics/log_footprint.h"
+#include "storage/threads/background_work.h"
 
 namespace braid::storage {
 

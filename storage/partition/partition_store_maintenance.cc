@@ -2,8 +2,8 @@
 #include <algorithm>
 
 #include "storage/errors.h"
+#include "storage/files/store_lock.h"
 #include "storage/partition/partition_store.h"
-#include "storage/store_lock.h"
 
 namespace braid::storage {
 

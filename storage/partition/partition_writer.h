@@ -8,13 +8,13 @@
 #include <optional>
 #include <unordered_set>
 
-#include "storage/background_work.h"
 #include "storage/commitlog/maintenance/space_reserve.h"
-#include "storage/concurrent_work.h"
 #include "storage/partition/catalog_writer.h"
 #include "storage/partition/partition_options.h"
 #include "storage/partition/write_budget.h"
 #include "storage/partition/write_queue.h"
+#include "storage/threads/background_work.h"
+#include "storage/threads/concurrent_work.h"
 
 namespace braid::storage {
 

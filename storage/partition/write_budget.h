@@ -7,8 +7,8 @@
 
 #include "storage/env/file_system.h"
 #include "storage/log_store.h"
-#include "storage/reservation.h"
-#include "storage/volume_sizes.h"
+#include "storage/space/reservation.h"
+#include "storage/space/volume_sizes.h"
 
 namespace braid::storage {
 

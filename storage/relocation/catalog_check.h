@@ -4,8 +4,8 @@
 #include <set>
 #include <string>
 
-#include "storage/loss_mark.h"
-#include "storage/number_file.h"
+#include "storage/files/loss_mark.h"
+#include "storage/files/number_file.h"
 #include "storage/relocation/catalog_reader.h"
 
 /// Decides whether the relocation catalog can be trusted. See docs/internals/formats/relocation.md.

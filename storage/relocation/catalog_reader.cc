@@ -14,12 +14,12 @@
 #include "protocol/wire/reader.h"
 #include "protocol/wire/writer.h"
 #include "storage/commitlog/format/log_geometry.h"
+#include "storage/env/resource_shortage.h"
 #include "storage/errors.h"
 #include "storage/layout/offline_store.h"
 #include "storage/limits.h"
 #include "storage/relocation/limits.h"
 #include "storage/relocation/relocation_catalog.h"
-#include "storage/resource_shortage.h"
 #include "storage/segment/crc_repair.h"
 
 namespace braid::storage {

@@ -8,10 +8,10 @@
 
 #include "storage/env/file_system.h"
 #include "storage/env/hole_puncher.h"
-#include "storage/file_drops.h"
+#include "storage/files/file_drops.h"
 #include "storage/log_store.h"
 #include "storage/relocation/span.h"
-#include "storage/spare_file.h"
+#include "storage/space/spare_file.h"
 
 namespace braid::storage {
 

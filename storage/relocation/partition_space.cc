@@ -5,7 +5,7 @@
 #include "storage/partition/limits.h"
 #include "storage/relocation/layout_space.h"
 #include "storage/relocation/span_index.h"
-#include "storage/volume_sizes.h"
+#include "storage/space/volume_sizes.h"
 
 namespace braid::storage {
 namespace {

@@ -7,11 +7,11 @@
 #include <utility>
 #include <vector>
 
-#include "storage/background_work.h"
 #include "storage/log_store.h"
 #include "storage/relocation/durable_states.h"
 #include "storage/relocation/relocated_reader.h"
 #include "storage/relocation/relocation_catalog.h"
+#include "storage/threads/background_work.h"
 
 namespace braid::storage {
 

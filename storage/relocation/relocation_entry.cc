@@ -5,8 +5,8 @@
 #include "protocol/records/record_batch_builder.h"
 #include "protocol/wire/reader.h"
 #include "protocol/wire/writer.h"
-#include "storage/epoch_history.h"
 #include "storage/errors.h"
+#include "storage/offsets/epoch_history.h"
 
 namespace braid::storage {
 namespace {

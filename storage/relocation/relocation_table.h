@@ -10,10 +10,10 @@
 #include <unordered_map>
 #include <vector>
 
+#include "storage/offsets/start_offset.h"
 #include "storage/relocation/layout_space.h"
 #include "storage/relocation/relocation_entry.h"
 #include "storage/relocation/store_changes.h"
-#include "storage/start_offset.h"
 
 namespace braid::storage {
 

@@ -5,7 +5,7 @@
 
 #include "protocol/base/crc32c.h"
 #include "protocol/records/record_batch.h"
-#include "storage/gap_batch.h"
+#include "storage/batches/gap_batch.h"
 
 namespace braid::storage {
 

@@ -8,7 +8,7 @@
 #include "protocol/base/crc32c.h"
 #include "protocol/records/record_batch.h"
 #include "protocol/wire/writer.h"
-#include "storage/gap_batch.h"
+#include "storage/batches/gap_batch.h"
 #include "storage/segment/batch_scanner.h"
 #include "storage/segment/limits.h"
 

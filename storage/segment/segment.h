@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "storage/file_position.h"
+#include "storage/files/file_position.h"
 #include "storage/log_store.h"
 #include "storage/segment/batch_scanner.h"
 #include "storage/segment/file_cache.h"

@@ -14,13 +14,13 @@
 #include <vector>
 
 #include "protocol/records/record_batch_builder.h"
-#include "storage/background_work.h"
 #include "storage/cleaner/cleaner.h"
 #include "storage/errors.h"
 #include "storage/layout/open_store.h"
 #include "storage/testing/env/memory_file_system.h"
 #include "storage/testing/small_partition_store.h"
 #include "storage/testing/small_store.h"
+#include "storage/threads/background_work.h"
 
 namespace braid::storage {
 

@@ -9,10 +9,10 @@
 #include <utility>
 #include <vector>
 
-#include "storage/background_work.h"
-#include "storage/epoch_history.h"
 #include "storage/log_store.h"
-#include "storage/start_offset.h"
+#include "storage/offsets/epoch_history.h"
+#include "storage/offsets/start_offset.h"
+#include "storage/threads/background_work.h"
 
 namespace braid::storage {
 

@@ -10,9 +10,9 @@
 #include <utility>
 #include <vector>
 
-#include "storage/cleaner/directory_state.h"
-#include "storage/cleaner/survey.h"
-#include "storage/spare_file.h"
+#include "storage/cleaner/plan/directory_state.h"
+#include "storage/cleaner/survey/survey.h"
+#include "storage/space/spare_file.h"
 
 namespace braid::storage {
 

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "storage/cleaner/segment_deadlines.h"
+#include "storage/cleaner/deadlines/segment_deadlines.h"
 #include "storage/relocation/relocated_writer.h"
 #include "storage/testing/simulated_log.h"
 

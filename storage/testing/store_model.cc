@@ -4,7 +4,7 @@
 #include <sstream>
 
 #include "protocol/records/record_batch.h"
-#include "storage/gap_batch.h"
+#include "storage/batches/gap_batch.h"
 
 namespace braid::storage {
 

@@ -1,7 +1,7 @@
 #include "storage/testing/store_subject.h"
 
 #include "protocol/base/check.h"
-#include "storage/background_work.h"
+#include "storage/threads/background_work.h"
 
 namespace braid::storage {
 

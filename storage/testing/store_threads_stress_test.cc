@@ -16,7 +16,6 @@
 #include "storage/commitlog/commit_log_store.h"
 #include "storage/env/posix_file_system.h"
 #include "storage/errors.h"
-#include "storage/store_threads.h"
 #include "storage/testing/env/memory_file_system.h"
 #include "storage/testing/env/temporary_directory.h"
 #include "storage/testing/random_operations.h"
@@ -24,6 +23,7 @@
 #include "storage/testing/small_store.h"
 #include "storage/testing/test_clock.h"
 #include "storage/testing/test_lane.h"
+#include "storage/threads/store_threads.h"
 
 namespace braid::storage::store_threads_stress_test {
 namespace {

@@ -1,5 +1,5 @@
 // The threads around a real store over a file system in memory, whose observer holds a sync up where a test wants it.
-#include "storage/store_threads.h"
+#include "storage/threads/store_threads.h"
 
 #include <gtest/gtest.h>
 

@@ -6,7 +6,7 @@
 #include <mutex>
 #include <utility>
 
-#include "storage/store_threads.h"
+#include "storage/threads/store_threads.h"
 
 namespace braid::storage {
 

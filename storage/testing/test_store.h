@@ -7,11 +7,11 @@
 #include <string>
 #include <vector>
 
-#include "storage/background_work.h"
 #include "storage/commitlog/commit_log_store.h"
 #include "storage/testing/env/memory_file_system.h"
 #include "storage/testing/small_store.h"
 #include "storage/testing/store_model.h"
+#include "storage/threads/background_work.h"
 
 namespace braid::storage {
 

@@ -8,7 +8,7 @@
 #include "broker/partition/read/fetch_session.h"
 #include "broker/partition/read/fetched_batches.h"
 #include "protocol/messages/error_code.h"
-#include "storage/aborted_transaction.h"
+#include "storage/offsets/aborted_transaction.h"
 
 namespace braid::broker {
 

@@ -4,7 +4,7 @@
 
 #include "broker/api/request.h"
 #include "protocol/base/bytes.h"
-#include "storage/batch_loan.h"
+#include "storage/batches/batch_loan.h"
 
 namespace braid::broker {
 

@@ -19,7 +19,7 @@
 #include "broker/runtime/recycled.h"
 #include "protocol/base/recycled_memory.h"
 #include "protocol/messages/00_produce.h"
-#include "storage/batch_loan.h"
+#include "storage/batches/batch_loan.h"
 
 namespace braid::broker {
 

@@ -8,8 +8,8 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/read/planned_reads.h"
 #include "protocol/records/record_iterator.h"
+#include "storage/env/resource_shortage.h"
 #include "storage/errors.h"
-#include "storage/resource_shortage.h"
 
 namespace braid::broker {
 

@@ -11,7 +11,7 @@
 #include "broker/metadata/local_replicas.h"
 #include "broker/peer/leader_route.h"
 #include "broker/peer/peers.h"
-#include "storage/layout_kind.h"
+#include "storage/files/layout_kind.h"
 
 namespace braid::broker {
 namespace {

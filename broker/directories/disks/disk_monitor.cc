@@ -10,8 +10,8 @@
 #include "broker/partition/log_figures.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
-#include "storage/background_work.h"
 #include "storage/errors.h"
+#include "storage/threads/background_work.h"
 
 namespace braid::broker {
 

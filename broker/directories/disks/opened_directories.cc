@@ -8,7 +8,7 @@
 #include "broker/logging/log.h"
 #include "broker/metadata/metadata_topic.h"
 #include "broker/runtime/random_uuid.h"
-#include "storage/cleaner/grace_period.h"
+#include "storage/cleaner/retention/grace_period.h"
 #include "storage/env/reporting_file_system.h"
 #include "storage/errors.h"
 #include "storage/layout/conversion.h"

@@ -11,8 +11,8 @@
 #include "broker/partition/write_retry.h"
 #include "protocol/base/check.h"
 #include "protocol/records/record_batch.h"
+#include "storage/batches/gap_batch.h"
 #include "storage/errors.h"
-#include "storage/gap_batch.h"
 #include "storage/relocation/relocating_store.h"
 
 namespace braid::broker {

@@ -13,8 +13,8 @@
 #include "broker/runtime/spawn.h"
 #include "protocol/base/check.h"
 #include "protocol/records/control_batch.h"
+#include "storage/batches/gap_batch.h"
 #include "storage/errors.h"
-#include "storage/gap_batch.h"
 
 namespace braid::broker {
 namespace {

@@ -5,7 +5,7 @@
 #include "broker/mirror/status/causes.h"
 #include "protocol/records/control_batch.h"
 #include "protocol/wire/writer.h"
-#include "storage/gap_batch.h"
+#include "storage/batches/gap_batch.h"
 
 namespace braid::broker {
 namespace {

@@ -6,7 +6,7 @@
 #include "protocol/base/bytes.h"
 #include "protocol/wire/reader.h"
 #include "protocol/wire/writer.h"
-#include "storage/aborted_transaction.h"
+#include "storage/offsets/aborted_transaction.h"
 
 namespace braid::broker {
 

@@ -11,7 +11,7 @@
 #include "protocol/base/result.h"
 #include "protocol/messages/entity.h"
 #include "protocol/records/record_batch.h"
-#include "storage/aborted_transaction.h"
+#include "storage/offsets/aborted_transaction.h"
 #include "storage/types.h"
 
 namespace braid::broker {

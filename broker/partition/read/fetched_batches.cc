@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "protocol/records/record_batch.h"
+#include "storage/batches/gap_batch.h"
 #include "storage/env/mapped_file.h"
-#include "storage/gap_batch.h"
 
 namespace braid::broker {
 namespace {

@@ -10,7 +10,8 @@ namespace braid::broker {
 
 /// Whether the batch has no records. Only its size is used.
 bool is_only_header(protocol::ByteView batch);
-/// Whether the batch, which may lie in a file mapping, has neither records nor a producer: see storage/gap_batch.h.
+/// Whether the batch, which may lie in a file mapping, has neither records nor a producer: see
+/// storage/batches/gap_batch.h.
 bool is_gap_batch(protocol::ByteView batch);
 
 /// Whole batches of one partition, in the form in which a response sends them: either copied or in file mappings.

@@ -9,8 +9,8 @@
 #include "broker/partition/limits.h"
 #include "broker/runtime/descriptors.h"
 #include "broker/runtime/spawn.h"
+#include "storage/batches/reload_batches.h"
 #include "storage/env/mapping_registry.h"
-#include "storage/reload_batches.h"
 
 namespace braid::broker {
 namespace {

@@ -13,7 +13,7 @@
 #include "broker/metrics/remote_read_statistics.h"
 #include "broker/partition/epoch_end.h"
 #include "broker/partition/partition_registry.h"
-#include "storage/aborted_transaction.h"
+#include "storage/offsets/aborted_transaction.h"
 
 namespace braid::broker {
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "broker/partition/partition.h"
-#include "storage/aborted_transaction.h"
+#include "storage/offsets/aborted_transaction.h"
 
 /// The rules for which records of a partition a client may see. Lane only.
 namespace braid::broker {

@@ -16,8 +16,8 @@
 #include "broker/testing/test_requests.h"
 #include "protocol/records/control_batch.h"
 #include "protocol/records/record_batch_iterator.h"
+#include "storage/batches/gap_batch.h"
 #include "storage/errors.h"
-#include "storage/gap_batch.h"
 #include "storage/testing/memory_store.h"
 
 namespace braid::broker::visible_reader_test {

@@ -6,7 +6,7 @@
 
 #include "broker/cluster/model/partition_state.h"
 #include "protocol/base/bytes.h"
-#include "storage/batch_loan.h"
+#include "storage/batches/batch_loan.h"
 #include "storage/types.h"
 
 /// The messages between two brokers. docs/internals/formats/replication_stream.md has their encoding. Byte views are

@@ -12,9 +12,9 @@
 #include "broker/partition/read/mapped_reads.h"
 #include "broker/partition/remote/remote_state.h"
 #include "protocol/base/check.h"
+#include "storage/batches/gap_batch.h"
 #include "storage/env/mapped_file.h"
 #include "storage/errors.h"
-#include "storage/gap_batch.h"
 
 namespace braid::broker {
 namespace {

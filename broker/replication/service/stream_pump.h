@@ -15,7 +15,7 @@
 #include "broker/runtime/trigger.h"
 #include "broker/transport/stream.h"
 #include "protocol/base/recycled_memory.h"
-#include "storage/batch_loan.h"
+#include "storage/batches/batch_loan.h"
 
 namespace braid::broker {
 

@@ -9,7 +9,7 @@
 
 #include "broker/replication/protocol/safety_rules.h"
 #include "broker/replication/testing/log_contents.h"
-#include "storage/epoch_history.h"
+#include "storage/offsets/epoch_history.h"
 
 namespace braid::broker {
 

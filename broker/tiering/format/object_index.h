@@ -9,7 +9,7 @@
 #include "protocol/base/bytes.h"
 #include "protocol/wire/reader.h"
 #include "protocol/wire/writer.h"
-#include "storage/aborted_transaction.h"
+#include "storage/offsets/aborted_transaction.h"
 #include "storage/types.h"
 
 /// The description of an object's batches, which follows them in the object (docs/internals/formats/remote_object.md).

@@ -12,7 +12,7 @@
 #include "broker/tiering/service/follower_checks.h"
 #include "broker/tiering/service/partition_tasks.h"
 #include "broker/tiering/service/store_check.h"
-#include "storage/cleaner/deletion_log.h"
+#include "storage/cleaner/retention/deletion_log.h"
 
 namespace braid::broker {
 

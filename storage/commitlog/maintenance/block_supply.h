@@ -15,8 +15,8 @@
 #include "storage/commitlog/maintenance/space_reserve.h"
 #include "storage/commitlog/maintenance/store_chores.h"
 #include "storage/commitlog/open_shard.h"
-#include "storage/spare_file.h"
-#include "storage/volume_sizes.h"
+#include "storage/space/spare_file.h"
+#include "storage/space/volume_sizes.h"
 
 namespace braid::storage {
 

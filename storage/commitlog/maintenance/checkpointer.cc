@@ -5,7 +5,7 @@
 
 #include "storage/commitlog/state/checkpoint.h"
 #include "storage/env/io_scheduler.h"
-#include "storage/file_drops.h"
+#include "storage/files/file_drops.h"
 #include "storage/limits.h"
 
 namespace braid::storage {

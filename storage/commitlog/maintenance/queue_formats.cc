@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "storage/limits.h"
-#include "storage/volume_sizes.h"
+#include "storage/space/volume_sizes.h"
 
 namespace braid::storage {
 namespace {

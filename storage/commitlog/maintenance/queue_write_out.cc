@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/batches/gap_batch.h"
 #include "storage/consumequeue/consume_queue_format.h"
 #include "storage/consumequeue/limits.h"
 #include "storage/env/io_scheduler.h"
-#include "storage/gap_batch.h"
 #include "storage/limits.h"
 
 namespace braid::storage {

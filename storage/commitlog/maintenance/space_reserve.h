@@ -8,7 +8,7 @@
 #include "protocol/base/clock.h"
 #include "storage/commitlog/maintenance/store_chores.h"
 #include "storage/env/file_system.h"
-#include "storage/volume_sizes.h"
+#include "storage/space/volume_sizes.h"
 
 namespace braid::storage {
 

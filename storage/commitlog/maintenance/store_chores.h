@@ -10,14 +10,14 @@
 
 #include "protocol/base/bytes.h"
 #include "protocol/base/result.h"
-#include "storage/background_work.h"
 #include "storage/commitlog/maintenance/block_preparation.h"
 #include "storage/commitlog/state/shard_state.h"
 #include "storage/consumequeue/consume_queue_files.h"
 #include "storage/env/file_system.h"
 #include "storage/env/open_files.h"
 #include "storage/log_store.h"
-#include "storage/volume_sizes.h"
+#include "storage/space/volume_sizes.h"
+#include "storage/threads/background_work.h"
 
 /// What maintenance does for a CommitLogStore: each made by the lane with all it needs, run elsewhere, and looked at by
 /// the lane when it is done.

@@ -5,8 +5,8 @@
 
 #include "storage/commitlog/read/limits.h"
 #include "storage/env/io_scheduler.h"
+#include "storage/env/resource_shortage.h"
 #include "storage/errors.h"
-#include "storage/resource_shortage.h"
 
 namespace braid::storage {
 namespace {

@@ -10,9 +10,9 @@
 #include "storage/commitlog/read/limits.h"
 #include "storage/commitlog/read/mapped_loader.h"
 #include "storage/env/io_scheduler.h"
+#include "storage/env/resource_shortage.h"
 #include "storage/errors.h"
 #include "storage/limits.h"
-#include "storage/resource_shortage.h"
 
 namespace braid::storage {
 namespace {

@@ -17,9 +17,9 @@
 #include "storage/env/aligned_buffer.h"
 #include "storage/env/file_system.h"
 #include "storage/env/mapping_registry.h"
+#include "storage/env/resource_shortage.h"
 #include "storage/errors.h"
-#include "storage/file_drops.h"
-#include "storage/resource_shortage.h"
+#include "storage/files/file_drops.h"
 #include "storage/segment/set_aside.h"
 
 namespace braid::storage {

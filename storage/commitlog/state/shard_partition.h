@@ -9,8 +9,8 @@
 #include "storage/commitlog/state/partition_slices.h"
 #include "storage/consumequeue/consume_queue.h"
 #include "storage/consumequeue/queue_name.h"
-#include "storage/epoch_history.h"
-#include "storage/start_offset.h"
+#include "storage/offsets/epoch_history.h"
+#include "storage/offsets/start_offset.h"
 #include "storage/types.h"
 
 namespace braid::storage {

@@ -17,7 +17,7 @@
 #include "storage/commitlog/format/partition_record.h"
 #include "storage/commitlog/state/partition_index.h"
 #include "storage/commitlog/state/shard_partition.h"
-#include "storage/file_drops.h"
+#include "storage/files/file_drops.h"
 #include "storage/types.h"
 
 namespace braid::storage {

@@ -7,7 +7,7 @@
 #include "protocol/base/result.h"
 #include "storage/commitlog/format/log_geometry.h"
 #include "storage/log_store.h"
-#include "storage/reservation.h"
+#include "storage/space/reservation.h"
 #include "storage/types.h"
 
 namespace braid::storage {

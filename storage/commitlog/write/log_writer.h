@@ -10,7 +10,6 @@
 
 #include "protocol/base/clock.h"
 #include "protocol/base/result.h"
-#include "storage/background_work.h"
 #include "storage/commitlog/format/log_geometry.h"
 #include "storage/commitlog/write/log_progress.h"
 #include "storage/commitlog/write/page_cache_bypass.h"
@@ -18,6 +17,7 @@
 #include "storage/env/aligned_buffer.h"
 #include "storage/env/file_system.h"
 #include "storage/flush_policy.h"
+#include "storage/threads/background_work.h"
 
 namespace braid::storage {
 

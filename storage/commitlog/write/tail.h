@@ -9,7 +9,7 @@
 
 #include "protocol/base/bytes.h"
 #include "protocol/base/result.h"
-#include "storage/batch_loan.h"
+#include "storage/batches/batch_loan.h"
 #include "storage/commitlog/format/log_geometry.h"
 #include "storage/env/aligned_buffer.h"
 #include "storage/types.h"

@@ -6,9 +6,9 @@
 
 #include "protocol/base/bytes.h"
 #include "storage/commitlog/commit_log_store.h"
-#include "storage/doorbell.h"
-#include "storage/store_threads.h"
 #include "storage/testing/test_clock.h"
+#include "storage/threads/doorbell.h"
+#include "storage/threads/store_threads.h"
 #include "tools/bench/storage/counting_file_system.h"
 
 namespace braid::storage {

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "protocol/base/check.h"
-#include "storage/doorbell.h"
+#include "storage/threads/doorbell.h"
 #include "tools/bench/storage/machine.h"
 #include "tools/bench/storage/measures.h"
 

@@ -1,0 +1,94 @@
+#include "storage/cleaner/compaction/compaction.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace braid::storage {
+
+void CompactionJob::schedule(const Survey& survey, std::size_t key_bytes_max) {
+  queue_.clear();
+  std::map<PartitionId, CompactionHoles> known = std::exchange(holes_, {});
+  if (partition_) holes_.insert(known.extract(partition_->id));  // its pass refers to the node
+  std::int64_t sharers = 0;
+  for (const SurveyedPartition& partition : survey) {
+    if (!partition.policy.compacts) continue;
+    holes_.insert(known.extract(partition.id));
+    if (partition.is_in_shared_files()) ++sharers;
+    // The survey of the current partition will be outdated when its turn comes again.
+    if (!partition_ || partition_->id != partition.id) queue_.put(partition);
+  }
+  options_.key_bytes_max = key_bytes_max;
+  options_.sharers = std::max<std::int64_t>(sharers, 1);
+}
+
+void CompactionJob::cancel() {
+  queue_.clear();
+  drop_partition();
+}
+
+Result<void> CompactionJob::step(std::int64_t now_ms) {
+  do {
+    if (!partition_) partition_ = queue_.take();
+    if (access_.is_shrinking(partition_->entry.key)) {  // both would write files of the next generation
+      drop_partition();
+      continue;
+    }
+    const bool was_due = due_end_.has_value();
+    const Result<Work> work = was_due ? compact(now_ms) : check(now_ms);
+    if (work.has_error()) TRY_DO(access_.contain(work.error(), "compaction", *partition_));
+    if (work.has_error() || *work == Work::kDone) drop_partition();
+    if (was_due) break;
+  } while (has_work() && !access_.step_is_over());
+  return protocol::ok();
+}
+
+Result<Work> CompactionJob::check(std::int64_t now_ms) {
+  if (!check_) check_.emplace(access_, *partition_, now_ms);
+  TRY(const Work work, check_->step());
+  if (work == Work::kRemains) return work;
+  due_end_ = check_->due_end();
+  options_.begin = partition_->dirty_begin();
+  return done_if(!due_end_);
+}
+
+Result<Work> CompactionJob::compact(std::int64_t now_ms) {
+  bool is_current = false;
+  const auto refresh = [&] {
+    is_current = access_.is_current(*partition_);
+    if (is_current) access_.refresh(*partition_);
+  };
+  TRY_DO(access_.host().on_lane(refresh));
+  if (!is_current) return Work::kDone;
+  if (pass_ == nullptr) {
+    options_.begin = std::max(options_.begin, partition_->entry.start);
+    options_.end = *due_end_;
+    TRY(pass_, CompactionPass::begin(access_, *partition_, holes_[partition_->id], options_));
+  }
+  TRY(const Work work, pass_->step(now_ms));
+  if (work == Work::kRemains) return work;
+  options_.begin = std::max(pass_->next_begin(), partition_->entry.start);
+  pass_ = nullptr;
+  return done_if(options_.begin >= *due_end_);
+}
+
+Result<void> CompactionJob::drop_outdated() {
+  if (!partition_) return protocol::ok();
+  bool is_current = false;
+  TRY_DO(access_.host().on_lane([&] { is_current = access_.is_current(*partition_); }));
+  if (!is_current) drop_partition();
+  return protocol::ok();
+}
+
+std::optional<PartitionId> CompactionJob::moved_partition() const {
+  return pass_ != nullptr && pass_->moves_boundary() ? std::optional(partition_->id) : std::nullopt;
+}
+
+void CompactionJob::drop_partition() {
+  pass_ = nullptr;
+  if (partition_ && holes_[partition_->id].empty()) holes_.erase(partition_->id);
+  due_end_.reset();
+  check_.reset();
+  partition_.reset();
+}
+
+}  // namespace braid::storage

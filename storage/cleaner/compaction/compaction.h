@@ -1,0 +1,55 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+
+#include "storage/cleaner/compaction/compaction_check.h"
+#include "storage/cleaner/compaction/compaction_holes.h"
+#include "storage/cleaner/compaction/compaction_pass.h"
+#include "storage/cleaner/job/partition_queue.h"
+#include "storage/cleaner/job/store_access.h"
+
+namespace braid::storage {
+
+/// Compacts the partitions that are due, one after the other and in steps. A partition takes as many passes as the key
+/// memory requires. An error is reported and confined to its partition; only shutdown is returned.
+class CompactionJob {
+ public:
+  /// The argument must outlive this object.
+  explicit CompactionJob(StoreAccess& access) : access_(access) {}
+
+  /// Replaces the waiting partitions with the compacted ones of the survey.
+  void schedule(const Survey& survey, std::size_t key_bytes_max);
+  void cancel();
+  bool has_work() const { return partition_ || !queue_.empty(); }
+  Result<void> step(std::int64_t now_ms);
+  /// Gives up the current partition if it has been removed, truncated or reconfigured.
+  Result<void> drop_outdated();
+  /// The partition whose records compaction is moving into segments. It must not be relocated meanwhile.
+  std::optional<PartitionId> moved_partition() const;
+  std::optional<PartitionId> current_partition() const {
+    return partition_ ? std::optional(partition_->id) : std::nullopt;
+  }
+
+ private:
+  /// Both return kDone when nothing remains to be done for the current partition.
+  Result<Work> check(std::int64_t now_ms);
+  Result<Work> compact(std::int64_t now_ms);
+  void drop_partition();
+
+  StoreAccess& access_;
+  PartitionQueue queue_;
+  CompactionPass::Options options_;
+  std::map<PartitionId, CompactionHoles> holes_;  // of the current partition, and of those that have any
+
+  // The current partition, which is first checked and then compacted.
+  std::optional<SurveyedPartition> partition_;
+  std::optional<CompactionCheck> check_;
+  std::optional<Offset> due_end_;
+  std::unique_ptr<CompactionPass> pass_;
+};
+
+}  // namespace braid::storage

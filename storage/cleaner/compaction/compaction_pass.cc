@@ -1,0 +1,235 @@
+#include "storage/cleaner/compaction/compaction_pass.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <iterator>
+#include <string>
+#include <utility>
+
+#include "storage/cleaner/compaction/compaction_scan.h"
+#include "storage/cleaner/limits.h"
+#include "storage/errors.h"
+
+namespace braid::storage {
+namespace {
+
+Offset end_of_segment(const RelocatedSegment& segment) { return segment.info.end; }
+
+}  // namespace
+
+CompactionPass::Range::Range(StoreAccess& access, const SurveyedPartition& partition, Offset from)
+    : begin(from),
+      target{.key = partition.entry.key, .generation = partition.entry.generation + 1},
+      spans(partition.spans),
+      watch(access.store().relocated_files().file_system()),
+      writer(access.store().relocated_files(), target, std::min(partition.policy.segment_bytes, access.range_bytes()),
+             partition.live_bytes()),
+      tracker(spans, from) {}
+
+CompactionPass::CompactionPass(StoreAccess& access, SurveyedPartition& partition, CompactionHoles& holes,
+                               const Options& options, Compactor::Options rules)
+    : access_(access),
+      partition_(partition),
+      holes_(holes),
+      options_(options),
+      removes_aborted_(!rules.constraints.aborted.empty()),
+      compactor_(std::move(rules)),
+      position_(options.begin) {}
+
+Result<std::unique_ptr<CompactionPass>> CompactionPass::begin(StoreAccess& access, SurveyedPartition& partition,
+                                                              CompactionHoles& holes, const Options& options) {
+  TRY_DO(holes.review(access, partition));
+  TRY_DO(access.prepare_segments());
+  Compactor::Options rules{.dirty_begin = options.begin, .key_bytes_max = options.key_bytes_max};
+  // A replay after a restart can list aborted transactions of the clean part again. This pass drops them too.
+  const auto load = [&] {
+    rules.constraints = access.host().constraints(partition.entry.key, partition.entry.start, options.end);
+  };
+  TRY_DO(access.host().on_lane(load));
+  return std::unique_ptr<CompactionPass>(new CompactionPass(access, partition, holes, options, std::move(rules)));
+}
+
+Result<Work> CompactionPass::step(std::int64_t now_ms) {
+  if (position_ < partition_.entry.start) {
+    position_ = partition_.entry.start;
+    range_.reset();  // all that it has copied is deleted
+    access_.set_writing(std::nullopt);
+  }
+  if (!has_keys_) {
+    TRY_DO(collect_keys());
+    return Work::kRemains;
+  }
+  if (!range_ && position_ >= compactor_.scanned_end()) return Work::kDone;
+  if (!range_) TRY_DO(skip_holes(compactor_.scanned_end()));
+  if (!range_ && position_ >= compactor_.scanned_end()) {  // an empty range records that the pass is complete
+    range_.emplace(access_, partition_, position_);
+    TRY_DO(replace_range());
+    return Work::kDone;
+  }
+
+  TRY(const std::int64_t written_bytes_max, claim_space());
+  if (written_bytes_max == 0) {
+    TRY_DO(wait_for_space());
+    return Work::kRemains;
+  }
+  if (!range_) range_.emplace(access_, partition_, position_);
+  access_.set_writing(partition_.entry.key);
+  compactor_.set_time(now_ms, later_by(now_ms, std::min(partition_.policy.delete_retention_ms, INT64_MAX / 2)));
+  Work range_work = Work::kRemains;
+  const auto copy_batch = [&](const protocol::RecordBatch& batch) -> Result<ScanStep> {
+    TRY(range_work, copy(batch, written_bytes_max));
+    return continue_if(range_work == Work::kRemains && !access_.step_is_over());
+  };
+  TRY_DO(scan(std::max(compactor_.scanned_end(), partition_.entry.boundary), copy_batch));
+  if (range_work == Work::kRemains) return Work::kRemains;
+  TRY_DO(replace_range());
+  return done_if(position_ >= compactor_.scanned_end());
+}
+
+Result<void> CompactionPass::scan(Offset end, const StoreAccess::Visitor& visit) {
+  TRY(const std::optional<Offset> damaged, scan_for_compaction(access_, partition_, position_, end, visit));
+  if (!damaged) return protocol::ok();
+  holes_.note(*damaged);
+  return make_error_code(StorageErrc::corrupt);
+}
+
+Result<void> CompactionPass::skip_holes(Offset end) {
+  while (position_ < end) {
+    const std::optional<CompactionHoles::Hole> hole = holes_.find_next(partition_.entry, position_);
+    if (!hole || hole->begin > position_) break;
+    // Readers take all records below the clean end for committed ones.
+    if (compactor_.may_have_aborted(std::max(hole->begin, partition_.dirty_begin()), hole->end))
+      return report_blocked_compaction(access_, partition_, hole->damaged);
+    position_ = hole->end;
+    if (has_keys_) {
+      if (!compactor_.has_skipped()) report_hole(*hole);
+      compactor_.skip_filtering();
+    } else {
+      compactor_.skip_scanning(std::min(position_, end));
+    }
+  }
+  return protocol::ok();
+}
+
+void CompactionPass::report_hole(const CompactionHoles::Hole& hole) {
+  const std::optional<FilePosition> damage = access_.store().find_damage(partition_.id, hole.damaged);
+  ++access_.counters().errors;
+  access_.host().report(CleanerHost::Severity::kError,
+                        "compaction of " + partition_.name() + " leaves out offsets " +
+                            std::to_string(hole.begin.value) + " to " + std::to_string(hole.end.value - 1) +
+                            " and keeps the tombstones after them, because " +
+                            (damage ? damage->path : std::string("their segment")) + " is missing or damaged");
+}
+
+Result<void> CompactionPass::collect_keys() {
+  const auto collect = [&](const protocol::RecordBatch& batch) -> Result<ScanStep> {
+    access_.spend(batch.bytes().size());
+    TRY_DO(compactor_.scan(batch));
+    position_ = Offset{batch.next_offset()};
+    return continue_if(!compactor_.is_full() && !access_.step_is_over());
+  };
+  TRY_DO(skip_holes(options_.end));
+  const std::optional<CompactionHoles::Hole> hole = holes_.find_next(partition_.entry, position_);
+  TRY_DO(scan(hole ? std::min(hole->begin, options_.end) : options_.end, collect));
+  has_keys_ = compactor_.is_full() || position_ >= options_.end;
+  if (has_keys_) position_ = partition_.entry.start;
+  return protocol::ok();
+}
+
+// Replacing segments frees their space at once. A shared file is freed only when all partitions have left it, so on a
+// full disk each of them gets a share of what is left, and all advance together.
+Result<std::int64_t> CompactionPass::claim_space() {
+  const std::int64_t range_bytes = access_.range_bytes();
+  const std::int64_t available_bytes = access_.disk_pressure().available_bytes;
+  const bool is_short = available_bytes < range_bytes + kRelocationSlackBytes;
+  if (!is_short && !spared_bytes_) return range_bytes;
+  LayoutSpace& layout = access_.store().layout();
+  std::int64_t free_bytes = available_bytes;
+  TRY_DO(access_.host().on_lane([&] { free_bytes += layout.reserve_bytes(); }));
+  if (!spared_bytes_)
+    spared_bytes_ = std::max(free_bytes - free_bytes / (2 * options_.sharers), kCompactionSparedBytesMin);
+  const std::int64_t share_bytes = free_bytes - *spared_bytes_;
+  if (share_bytes <= 0 && !range_ && moves_boundary()) return 0;
+  if (is_short) TRY_DO(layout.release_reserve());
+  return std::clamp<std::int64_t>(share_bytes + (range_ ? range_->writer.written_bytes() : 0), 1, range_bytes);
+}
+
+Result<void> CompactionPass::wait_for_space() {
+  if (waited_ms_ >= kCompactionSpaceWaitMs / options_.sharers) return file_error(ENOSPC);
+  waited_ms_ += kCleanerTickMsMin;
+  return access_.host().pause(kCleanerTickMsMin);
+}
+
+Result<Work> CompactionPass::copy(const protocol::RecordBatch& batch, std::int64_t written_bytes_max) {
+  const RelocationEntry& entry = partition_.entry;
+  RelocatedWriter& writer = range_->writer;
+  position_ = Offset{batch.next_offset()};
+  range_->read_bytes += std::ssize(batch.bytes());
+  // A range that ends here would set the boundary, which has to be the end of a batch that remains.
+  const bool sets_boundary = position_ >= entry.boundary;
+  const bool ends_pass = position_ >= compactor_.scanned_end();
+  const bool frees_enough =
+      range_->read_bytes - writer.written_bytes() >= kRemovedRangesPerCommit * access_.range_bytes();
+
+  TRY(const ByteView remains, compactor_.filter(batch, ends_pass || (frees_enough && sets_boundary)));
+  if (!remains.empty()) TRY_DO(writer.append(remains));
+  range_->tracker.pass(batch);
+  access_.spend(batch.bytes().size() + remains.size());
+
+  if (sets_boundary && remains.empty()) return Work::kRemains;
+  const bool is_full = writer.written_bytes() + std::ssize(remains) > written_bytes_max;  // for another such batch
+  if (position_ > entry.boundary) return done_if(ends_pass || frees_enough || is_full);
+  if (const auto hole = holes_.find_next(entry, position_); hole && hole->begin == position_) return Work::kDone;
+  // The next segment can add up to a whole range.
+  return done_if((ends_pass || frees_enough || 2 * writer.written_bytes() >= written_bytes_max) &&
+                 std::ranges::binary_search(entry.segments, position_, {}, end_of_segment));
+}
+
+Result<void> CompactionPass::replace_range() {
+  const PartitionKey key = partition_.entry.key;
+  TRY(const std::vector<RelocatedSegment> written, range_->writer.finish());
+  if (!written.empty()) TRY_DO(access_.store().relocated_files().sync(relocated_paths(key, written)));
+  TRY_DO(range_->watch.verify());
+  TRY_DO(access_.change_each(1, [&](std::size_t) { return commit(written); }));
+  access_.counters().compaction_written_bytes += range_->writer.written_bytes();
+  range_.reset();
+  access_.set_writing(std::nullopt);
+  waited_ms_ = 0;
+
+  CleanerHost& host = access_.host();
+  if (removes_aborted_) {
+    TRY_DO(access_.sync());
+    TRY_DO(host.on_lane([&] { host.compacted(key, std::min(position_, compactor_.scanned_end())); }));
+  }
+  if (position_ < compactor_.scanned_end()) return protocol::ok();
+  ++access_.counters().compactions;
+  if (compactor_.oversized_batches() > 0)
+    host.report(CleanerHost::Severity::kWarning,
+                "compaction of " + partition_.name() + " kept " + std::to_string(compactor_.oversized_batches()) +
+                    " batches that are too large to decompress, and the tombstones after them");
+  return protocol::ok();
+}
+
+Result<LogPosition> CompactionPass::commit(const std::vector<RelocatedSegment>& written) {
+  if (!access_.is_current(partition_)) return make_error_code(StorageErrc::stale_read);
+  RelocationEntry changed = access_.store().table().entry(partition_.id);
+  auto& segments = changed.segments;
+  const auto after = [&](Offset offset) { return std::ranges::upper_bound(segments, offset, {}, end_of_segment); };
+  segments.insert(segments.erase(after(range_->begin), after(position_)), written.begin(), written.end());
+  changed.boundary = std::max(changed.boundary, position_);
+  changed.generation = range_->target.generation;
+
+  CompactionProgress& progress = changed.compaction;
+  progress.clean_end = std::max(progress.clean_end, std::min(position_, compactor_.scanned_end()));
+  // Until the pass is complete, the old horizon stands for the ranges that it has not reached.
+  if (position_ >= compactor_.scanned_end()) progress.horizon_ms.reset();
+  if (const std::optional<std::int64_t> next_ms = compactor_.next_horizon_ms())
+    progress.horizon_ms = std::min(progress.horizon_ms.value_or(*next_ms), *next_ms);
+
+  access_.host().keep_producers(changed.key, progress.clean_end);
+  auto position = access_.store().commit(partition_.id, std::move(changed), range_->tracker.cut().dead_bytes);
+  access_.refresh(partition_);
+  return position;
+}
+
+}  // namespace braid::storage

@@ -1,0 +1,152 @@
+#include "storage/cleaner/erasure/shrinking.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "protocol/base/check.h"
+#include "storage/cleaner/limits.h"
+#include "storage/errors.h"
+
+namespace braid::storage {
+namespace {
+
+bool is_same_segment(const Span& one, const Span& other) {
+  return (one.place == Span::Place::kRelocated) == (other.place == Span::Place::kRelocated) &&
+         one.first_timestamp == other.first_timestamp && one.begin < other.end && other.begin < one.end;
+}
+
+}  // namespace
+
+ShrinkingJob::Copy::Copy(StoreAccess& access, Task begun)
+    : partition(std::move(begun.partition)),
+      span(begun.span),
+      begun_ms(begun.begun_ms),
+      target{.key = partition.entry.key, .generation = partition.entry.generation + 1},
+      watch(access.store().relocated_files().file_system()),
+      writer(access.store().relocated_files(), target,
+             std::min(partition.configured.segment_bytes,
+                      partition.configured.compacts ? access.range_bytes() : kRelocatedSegmentBytesMax),
+             partition.live_bytes(), access.segment_budget().for_shrinking(partition.configured)),
+      position(span.begin) {}
+
+std::vector<SegmentDeadlines::Deadline> ShrinkingJob::update(const Survey& survey, std::int64_t now_ms,
+                                                             std::int64_t check_interval_ms) {
+  access_.set_segment_budget({check_interval_ms, std::ssize(survey)});
+  std::vector<SegmentDeadlines::Deadline> deadlines = deadlines_.update(survey, now_ms, check_interval_ms);
+  overdue_bytes_.clear();
+  for (const SegmentDeadlines::Deadline& each : deadlines)
+    if (later_by(each.at_ms, check_interval_ms) < now_ms)
+      overdue_bytes_[survey[each.partition].topic_name] += each.span.dead_bytes.value_or(0);
+  return deadlines;
+}
+
+void ShrinkingJob::observe(const Survey& survey, std::int64_t now_ms, std::int64_t check_interval_ms) {
+  update(survey, now_ms, check_interval_ms);
+}
+
+void ShrinkingJob::schedule(const Survey& survey, std::int64_t now_ms, std::int64_t check_interval_ms) {
+  std::vector<SegmentDeadlines::Deadline> due = update(survey, now_ms, check_interval_ms);
+  std::erase_if(due, [&](const SegmentDeadlines::Deadline& each) { return each.at_ms > now_ms; });
+  std::ranges::stable_sort(due, {}, &SegmentDeadlines::Deadline::at_ms);
+  waiting_.clear();
+  for (const SegmentDeadlines::Deadline& each : due) waiting_.push_back({survey[each.partition], each.span});
+}
+
+std::int64_t ShrinkingJob::overdue_bytes() const {
+  std::int64_t sum = 0;
+  for (const auto& [topic, bytes] : overdue_bytes_) sum += bytes;
+  return sum;
+}
+
+Result<void> ShrinkingJob::step(std::int64_t now_ms, std::optional<PartitionId> compacted) {
+  do {
+    if (!copy_) {
+      Task task = std::move(waiting_.front());
+      waiting_.pop_front();
+      if (task.partition.id != compacted) TRY_DO(begin(std::move(task), now_ms));
+      if (!copy_) continue;
+    }
+    const Result<Work> work = copy_batches();
+    if (work.has_error()) TRY_DO(access_.contain(work.error(), "erasing deleted records", copy_->partition));
+    if (work.has_value() && *work == Work::kRemains) break;
+    copy_.reset();
+    access_.set_shrinking(std::nullopt);
+  } while (has_work() && !access_.step_is_over());
+  return protocol::ok();
+}
+
+Result<void> ShrinkingJob::begin(Task task, std::int64_t now_ms) {
+  SurveyedPartition& partition = task.partition;
+  bool is_current = false;
+  TRY_DO(access_.host().on_lane([&] {
+    is_current = access_.is_current(partition);
+    if (is_current) access_.refresh(partition);
+  }));
+  const auto span =
+      std::ranges::find_if(partition.spans, [&](const Span& each) { return is_same_segment(each, task.span); });
+  if (!is_current || span == partition.spans.end() || span->dead_bytes == 0) return protocol::ok();
+  // The copy must not take the last inodes or the last free space from the producers. Each round warns of the former.
+  const DiskPressure disk = access_.disk_pressure();
+  if (disk.lacks_inodes) return protocol::ok();
+  if (const std::int64_t needed_bytes = 2 * span->bytes + kRelocationSlackBytes; disk.available_bytes < needed_bytes) {
+    if (now_ms < next_warning_ms_) return protocol::ok();
+    next_warning_ms_ = now_ms + kShortfallLogIntervalMs;
+    access_.host().report(CleanerHost::Severity::kWarning,
+                          "deleted records of " + partition.name() + " stay on the disk longer than segment.ms; " +
+                              "erasing them needs " + std::to_string((needed_bytes >> 20) + 1) + " MiB of free space");
+    return protocol::ok();
+  }
+  task.span = *span;
+  task.begun_ms = now_ms;
+  access_.set_shrinking(partition.entry.key);
+  copy_.emplace(access_, std::move(task));
+  return protocol::ok();
+}
+
+Result<Work> ShrinkingJob::copy_batches() {
+  Copy& copy = *copy_;
+  // After a truncation, the names of the new files may belong to live segments.
+  bool exists = false;
+  TRY_DO(access_.host().on_lane([&] { exists = access_.exists(copy.partition); }));
+  if (!exists) return Work::kDone;
+  if (copy.writer.written_bytes() == 0) TRY_DO(access_.prepare_segments());
+  const auto append = [&](const protocol::RecordBatch& batch) -> Result<ScanStep> {
+    TRY_DO(copy.writer.append(batch.bytes()));
+    copy.position = Offset{batch.next_offset()};
+    access_.spend(2 * batch.bytes().size());
+    return continue_if(!access_.step_is_over());
+  };
+  TRY_DO(access_.scan(copy.partition, copy.position, copy.span.end, append));
+  if (copy.position < copy.span.end) return Work::kRemains;
+  if (copy.position > copy.span.end) return make_error_code(StorageErrc::stale_read);
+
+  TRY(const std::vector<RelocatedSegment> written, copy.writer.finish());
+  protocol::check(written.back().info.end == copy.span.end, "the new segments end where the old one does");
+  TRY_DO(access_.store().relocated_files().sync(relocated_paths(copy.target.key, written)));
+  TRY_DO(copy.watch.verify());
+  TRY_DO(access_.change_each(1, [&](std::size_t) { return commit(written); }));
+  access_.counters().shrinking_written_bytes += copy.writer.written_bytes();
+  deadlines_.note_shrinking(copy.partition.id, copy.span, copy.begun_ms);
+  return Work::kDone;
+}
+
+// Meanwhile the log start may have moved, and relocation may have added segments.
+Result<LogPosition> ShrinkingJob::commit(const std::vector<RelocatedSegment>& written) {
+  const Copy& copy = *copy_;
+  if (!access_.exists(copy.partition)) return make_error_code(StorageErrc::stale_read);
+  RelocationEntry changed = access_.store().table().entry(copy.partition.id);
+  auto& segments = changed.segments;
+  const bool is_relocated = copy.span.place == Span::Place::kRelocated;
+  const bool is_unchanged = is_relocated ? !segments.empty() && segments.front().info.end == copy.span.end
+                                         : segments.empty() || changed.boundary == copy.span.begin;
+  if (!is_unchanged || changed.start >= copy.span.end || changed.generation != copy.partition.entry.generation)
+    return make_error_code(StorageErrc::stale_read);
+  segments.insert(is_relocated ? segments.erase(segments.begin()) : segments.end(), written.begin(), written.end());
+  changed.boundary = segments.back().info.end;
+  changed.generation = copy.target.generation;
+  return access_.store().commit(copy.partition.id, std::move(changed),
+                                copy.span.dead_bytes.value_or(0) + copy.span.bytes);
+}
+
+}  // namespace braid::storage

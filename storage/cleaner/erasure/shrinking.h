@@ -1,0 +1,71 @@
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "storage/cleaner/deadlines/segment_deadlines.h"
+#include "storage/cleaner/job/store_access.h"
+#include "storage/env/sync_watch.h"
+#include "storage/relocation/relocated_writer.h"
+
+namespace braid::storage {
+
+/// Erases deleted batches from segments that have reached their deadline (SegmentDeadlines). It copies the rest of such
+/// a segment into new relocated ones, which one catalog entry puts in its place, so a crash leaves the old or the new.
+/// No file is changed in place. An error is reported and confined to its partition; only shutdown is returned.
+class ShrinkingJob {
+ public:
+  /// The argument must outlive this object.
+  explicit ShrinkingJob(StoreAccess& access) : access_(access) {}
+
+  /// Notes new deletions. It is called in every round, and in the first one before retention has deleted anything.
+  void observe(const Survey& survey, std::int64_t now_ms, std::int64_t check_interval_ms);
+  /// Does the same after a retention check, and replaces the waiting segments with those that are due.
+  void schedule(const Survey& survey, std::int64_t now_ms, std::int64_t check_interval_ms);
+  bool has_work() const { return copy_ || !waiting_.empty(); }
+  /// Leaves `compacted` to the next check. Compaction in turn leaves out the partition that is being shrunk.
+  Result<void> step(std::int64_t now_ms, std::optional<PartitionId> compacted);
+
+  /// The deleted bytes in segments that were more than one check past their deadline in the latest round.
+  std::int64_t overdue_bytes() const;
+  const std::map<std::string, std::int64_t>& overdue_bytes_by_topic() const { return overdue_bytes_; }
+
+ private:
+  struct Task {
+    SurveyedPartition partition;
+    Span span;
+    std::int64_t begun_ms = 0;
+  };
+  /// Its members refer to each other, so it is never moved.
+  struct Copy {
+    Copy(StoreAccess& access, Task begun);
+
+    const SurveyedPartition partition;
+    const Span span;
+    const std::int64_t begun_ms;
+    const RelocationEntry target;  // names the new files
+    const SyncWatch watch;
+    RelocatedWriter writer;
+    Offset position;
+  };
+
+  std::vector<SegmentDeadlines::Deadline> update(const Survey& survey, std::int64_t now_ms,
+                                                 std::int64_t check_interval_ms);
+  Result<void> begin(Task task, std::int64_t now_ms);
+  Result<Work> copy_batches();
+  /// On the lane.
+  Result<LogPosition> commit(const std::vector<RelocatedSegment>& written);
+
+  StoreAccess& access_;
+  SegmentDeadlines deadlines_;
+  std::deque<Task> waiting_;  // earliest deadline first
+  std::optional<Copy> copy_;
+  std::map<std::string, std::int64_t> overdue_bytes_;
+  std::int64_t next_warning_ms_ = 0;
+};
+
+}  // namespace braid::storage

@@ -1,0 +1,164 @@
+// The moves and rolls that get a CommitLog file off the disk by its deadline.
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+
+#include "storage/cleaner/limits.h"
+#include "storage/cleaner/plan/planner_rules.h"
+
+namespace braid::storage {
+namespace {
+
+class DueFiles {
+ public:
+  DueFiles(const DirectoryState& state, Plan& plan)
+      : state_(state),
+        plan_(plan),
+        pause_ms_(std::clamp(state.retention_interval_ms / 2, kErasurePauseMsMin, kErasurePauseMsMax)) {}
+
+  Boundaries choose() && {
+    std::int64_t older_bytes = 0;
+    for (const FileUse& use : state_.files) {
+      older_bytes += use.user_bytes;
+      const auto deadline = state_.deadlines.find(use.file.position);
+      if (deadline != state_.deadlines.end() && is_due(deadline->second, older_bytes)) empty(use, deadline->second);
+    }
+    for (const SpareFile& spare : state_.spares) {
+      const auto deadline = state_.deadlines.find(spare.position);
+      if (deadline == state_.deadlines.end() || !is_due(deadline->second, 0)) continue;
+      plan_.discards_spares = true;
+      if (spare.is_in_log) roll_at(state_.active_since_ms + pause_ms_);
+    }
+    roll_at(find_roll_ms());
+    plan_.memory.erasure_verdicts = std::move(verdicts_);
+    return fit_to_disk();
+  }
+
+ private:
+  void plan_again_at(std::int64_t time_ms) { plan_.next_plan_ms = std::min(plan_.next_plan_ms, time_ms); }
+
+  void roll_at(std::int64_t time_ms) {
+    if (time_ms > state_.now_ms) return plan_again_at(time_ms);
+    if (!state_.files.back().file.active) return;
+    plan_.rolls = true;
+    plan_.memory.next_rewrite_bytes = 0;  // rolls have their own pause
+  }
+
+  /// The work begins as late as it safely can, because records that are deleted meanwhile need no copy. A partition
+  /// moves from its start, so at worst all live bytes up to the file move.
+  bool is_due(std::int64_t deadline_ms, std::int64_t bytes) {
+    const double throttle = state_.bytes_per_second_max / 4;  // read and written, and half of it for compaction
+    const double rate = throttle > 0 ? std::clamp(throttle, 1.0, kErasedBytesPerSecond) : kErasedBytesPerSecond;
+    const auto work_ms = static_cast<std::int64_t>(1000 * static_cast<double>(bytes) / rate);
+    const std::int64_t begin_ms = deadline_ms - kErasureMarginMs - work_ms;
+    // Freeing takes several plans. What is stuck long after its deadline waits for the ordinary ones.
+    if (state_.now_ms < begin_ms) plan_again_at(begin_ms);
+    if (state_.now_ms >= std::max(begin_ms, deadline_ms - kErasureFollowUpMs) &&
+        state_.now_ms - kErasureFollowUpMs < deadline_ms)
+      plan_again_at(state_.now_ms);
+    if (state_.now_ms < deadline_ms - kErasureFollowUpMs) plan_again_at(deadline_ms - kErasureFollowUpMs);
+    return state_.now_ms >= begin_ms;
+  }
+
+  void empty(const FileUse& use, std::int64_t deadline_ms) {
+    if (use.file.active) return roll_at(state_.active_since_ms + pause_ms_);
+    if (use.live_bytes() == 0) plan_.discards_spares = true;
+    if (use.internal_bytes > 0) rewrite_internal_topics();
+    if (use.user_bytes == 0 || wanted_bytes_ > kRelocatedBytesPerRound) return;
+
+    // What expires in time is left to a retention check at the deadline.
+    const bool may_wait = state_.retention_checked_ms < deadline_ms;
+    const auto* const known = find_verdict(plan_.memory.erasure_verdicts, use, state_.now_ms);
+    if (may_wait && known != nullptr && state_.now_ms < deadline_ms - kErasureFollowUpMs) {
+      verdicts_[use.file.position] = *known;
+      return;
+    }
+    if (!request_file(use, plan_)) return;
+    const Boundaries pins = find_pins(use.file.position, may_wait ? deadline_ms : 0);
+    if (pins.empty()) {
+      verdicts_[use.file.position] =
+          make_verdict(PlannerMemory::Verdict::Reason::kExpires, use, plan_.level, state_.now_ms);
+    }
+    wanted_bytes_ += bytes_to_move(state_.survey, pins, wanted_, kRelocatedBytesPerRound);
+    raise_boundaries(wanted_, pins);
+  }
+
+  /// The spans in the file that will not have expired before `time_ms`. For the others, it asks for a check then.
+  Boundaries find_pins(LogPosition file, std::int64_t time_ms) {
+    ++plan_.examined_files;
+    Boundaries pins;
+    for (std::size_t index = 0; index < state_.survey.size(); ++index) {
+      const SurveyedPartition& partition = state_.survey[index];
+      const Span* const span = partition.internal ? nullptr : find_span_in(partition, file);
+      if (span == nullptr) continue;
+      if (expiry_ms(partition, *span, state_.now_ms) >= time_ms) {
+        pins[index] = span->end;
+      } else {
+        plan_.next_retention_ms = std::min(plan_.next_retention_ms, time_ms);
+      }
+    }
+    return pins;
+  }
+
+  /// A new file alone does not end the pause: large internal topics fill files themselves, which are then due too.
+  void rewrite_internal_topics() {
+    PlannerMemory& memory = plan_.memory;
+    const LogPosition active = state_.files.back().file.position;
+    const std::int64_t remaining_pause_ms = memory.rewritten_at_ms + pause_ms_ - state_.uptime_ms;
+    if (remaining_pause_ms > 0 && (memory.rewritten_into == active || state_.appended.all < memory.next_rewrite_bytes))
+      return plan_again_at(state_.now_ms + remaining_pause_ms);
+    memory.rewritten_into = active;
+    memory.rewritten_at_ms = state_.uptime_ms;
+    memory.next_rewrite_bytes = state_.appended.all;
+    for (const FileUse& use : state_.files)
+      memory.next_rewrite_bytes += kAppendedBytesPerRewrittenByte * use.internal_bytes;
+    plan_.rewrites_internal_topics = true;
+  }
+
+  /// A file that spans less than segment.ms has expired as a whole by the deadline that its first record gives it.
+  /// That also holds for a file whose records have all been deleted, since any partition may write to it next.
+  std::int64_t find_roll_ms() const {
+    std::int64_t age_ms = INT64_MAX;
+    const FileUse& last = state_.files.back();
+    const bool has_only_deleted_records = last.user_bytes == 0 && state_.deadlines.contains(last.file.position);
+    const auto ends_in_active_file = [](const auto& spans) {
+      return !spans.empty() && spans.back().log_file && spans.back().place == Span::Place::kActive;
+    };
+    for (const SurveyedPartition& partition : state_.survey) {
+      const CleaningPolicy& policy = partition.configured;
+      const std::int64_t span_ms = policy.segment_ms - policy.segment_ms / 16;
+      if (policy.retention_ms < 0 || policy.segment_ms == INT64_MAX) continue;
+      if (span_ms < std::max(pause_ms_, policy.retention_ms / kFilesRolledByTimeMax)) continue;
+      if (has_only_deleted_records || ends_in_active_file(partition.spans) || ends_in_active_file(partition.duplicates))
+        age_ms = std::min(age_ms, span_ms);
+    }
+    return later_by(state_.active_since_ms, age_ms);
+  }
+
+  /// Erasure may be late, but it must not fill the disk.
+  Boundaries fit_to_disk() {
+    const std::int64_t room_bytes = std::max<std::int64_t>(state_.disk.available_bytes - state_.resuming_bytes, 0) / 2;
+    for (std::int64_t bytes = std::min(room_bytes, kRelocatedBytesPerRound); bytes > 0 && !wanted_.empty();
+         bytes /= 2) {
+      wanted_ = limit_to_oldest_files(state_, std::move(wanted_), bytes);
+      if (space_for(bytes_to_move(state_.survey, wanted_, {}), wanted_) <= room_bytes) return std::move(wanted_);
+    }
+    return {};
+  }
+
+  const DirectoryState& state_;
+  Plan& plan_;
+  const std::int64_t pause_ms_;  // between two rolls, and between two rewrites of the internal topics
+  Boundaries wanted_;
+  std::int64_t wanted_bytes_ = 0;
+  PlannerMemory::Verdicts verdicts_;
+};
+
+}  // namespace
+
+Boundaries plan_for_erasure(const DirectoryState& state, Plan& plan) {
+  return state.files.empty() ? Boundaries{} : DueFiles(state, plan).choose();
+}
+
+}  // namespace braid::storage

@@ -1,0 +1,491 @@
+// The planner and the deadlines over simulated months of random traffic, retention and disk sizes.
+#include "storage/cleaner/plan/planner.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <initializer_list>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "storage/cleaner/deadlines/log_deadlines.h"
+#include "storage/cleaner/limits.h"
+#include "storage/env/split_mix.h"
+#include "storage/testing/random_seed.h"
+#include "storage/testing/simulated_log.h"
+#include "storage/testing/simulated_segments.h"
+
+namespace braid::storage {
+namespace {
+namespace planner_test {
+
+using Partition = SimulatedLog::Partition;
+
+constexpr std::int64_t kMiB = 1 << 20;
+constexpr std::int64_t kHourMs = 3'600'000;
+constexpr std::int64_t kDayMs = 24 * kHourMs;
+constexpr std::int64_t kCheckMs = 3 * kHourMs;  // records also arrive at this interval
+constexpr std::int64_t kFileBytes = 256 * kMiB;
+constexpr std::int64_t kCopiedBytesPerMs = 20'000;
+constexpr std::int64_t kLargeDiskBytes = std::int64_t{1} << 40;
+
+struct Workload {
+  std::int64_t disk_bytes = kLargeDiskBytes;
+  std::optional<CleaningPolicy> uniform = {};  // otherwise each topic has its own, and records are also deleted
+  std::int64_t partitions = 6;                 // that share the directory's segments; only six are simulated
+  std::int64_t steady_bytes = 0;               // if set, the traffic varies by a tenth only, and nothing crashes
+};
+
+class Simulation {
+ public:
+  Simulation(std::uint64_t seed, const Workload& workload) : random_(seed), workload_(workload) {
+    for (int i = 0; i < 6; ++i) create_topic();
+  }
+
+  void run(int days) {
+    for (const std::int64_t end_ms = now_ms_ + days * kDayMs; now_ms_ < end_ms && !testing::Test::HasFailure();) {
+      if (now_ms_ >= traffic_ms_) act_as_clients();
+      if (now_ms_ >= std::min(checked_ms_ + kCheckMs, plan_.next_retention_ms)) apply_retention();
+      log_.free_dead_files();
+      run_round();
+      segments_.update(now_ms_, false);
+      log_.free_dead_files();
+      const bool follows_up = plan_.rolls || !plan_.boundaries.empty();
+      if (!follows_up) expect_space_bound();
+      // After a refusal, the real cleaner plans at every tick.
+      const std::int64_t recovery_ms = plan_.memory.refused_at_ms ? now_ms_ + kReclaimingPauseMs : INT64_MAX;
+      const std::int64_t next_ms =
+          std::min({traffic_ms_, checked_ms_ + kCheckMs, plan_.next_plan_ms, plan_.next_retention_ms, recovery_ms});
+      now_ms_ = std::max(now_ms_ + 1000, follows_up ? 0 : next_ms);
+      expect_erased_in_time();
+    }
+  }
+
+  std::int64_t appended_bytes() const { return appended_.all; }
+  std::int64_t recopied_bytes() const {
+    std::int64_t sum = 0;
+    for (const auto& [number, bytes] : segments_.recopied_bytes) sum += bytes;
+    return sum;
+  }
+  std::int64_t moved_bytes = 0;
+  std::int64_t refusals = 0;
+  std::int64_t segments_max = 0;  // of one partition
+
+ private:
+  std::int64_t below(std::int64_t bound) {
+    return static_cast<std::int64_t>(random_.below(static_cast<std::uint64_t>(bound)));
+  }
+  std::int64_t any_of(std::initializer_list<std::int64_t> values) { return values.begin()[below(std::ssize(values))]; }
+
+  void create_topic() {
+    const CleaningPolicy policy{.retention_ms = any_of({-1, kHourMs, kDayMs, 7 * kDayMs, 30 * kDayMs}),
+                                .retention_bytes = any_of({-1, -1, -1, 300 * kMiB}),
+                                .relocates_scattered = below(4) != 0,
+                                .segment_ms = any_of({1, kHourMs, kDayMs, 7 * kDayMs, 7 * kDayMs, 90 * kDayMs})};
+    log_.partitions.push_back({++topics_, workload_.uniform.value_or(policy),
+                               workload_.steady_bytes > 0 ? 1300 : any_of({1300, 1300, 64'000})});
+  }
+
+  void act_as_clients() {
+    traffic_ms_ = now_ms_ + kCheckMs;
+    if (below(40) == 0) busy_bytes_ = any_of({0, 2000, kMiB, 30 * kMiB, 30 * kMiB});
+    for (Partition& partition : log_.partitions) {
+      const std::int64_t steady_bytes = workload_.steady_bytes;
+      const std::int64_t bytes = steady_bytes > 0
+                                     ? steady_bytes - below(steady_bytes / 10)
+                                     : busy_bytes_ >> (partition.number % 3 * 4 + static_cast<unsigned>(below(2)));
+      if (bytes == 0) continue;
+      if (log_.used_bytes() + bytes > workload_.disk_bytes - kReserveBytes) {
+        has_refused_ = true;
+        ++refusals;
+        continue;
+      }
+      log_.append(partition, bytes, now_ms_);
+      appended_ = {appended_.all + bytes, appended_.small + (partition.batch_bytes < kScatteredRunBytes ? bytes : 0)};
+    }
+    if (!workload_.uniform && below(12) == 0) delete_something();
+    if (workload_.steady_bytes == 0 && below(30) == 0) crash();
+  }
+
+  void delete_something() {
+    const auto chosen = log_.partitions.begin() + below(std::ssize(log_.partitions));
+    Partition& partition = *chosen;
+    const std::int64_t kind = below(3);
+    if (kind == 0) had_records_deleted_.insert(partition.number);
+    if (kind == 0) return move_start(partition, partition.start + below(partition.end() - partition.start + 1), false);
+    for (std::int64_t offset = partition.start; offset < partition.end(); ++offset)
+      stop_serving(partition, offset, now_ms_);
+    if (kind == 1) {  // a compaction that happens to leave the sizes as they are
+      if (log_.used_bytes() + partition.bytes_of(partition.boundary, partition.end()) < workload_.disk_bytes / 2) {
+        partition.boundary = partition.clean_end = partition.end();
+        return;
+      }
+    }
+    drops_[partition.topic()] = {SimulatedLog::files_with(partition, 0, INT64_MAX), partition.policy.segment_ms, 1};
+    log_.partitions.erase(chosen);
+    create_topic();
+    if (below(3) == 0) crash();
+  }
+
+  void crash() {
+    drops_.clear();
+    log_.spares.clear();
+    deadlines_ = LogDeadlines::decode(stored_.bytes()).value();
+    plan_ = {};
+    segments_.crash();
+  }
+
+  void stop_serving(const Partition& partition, std::int64_t offset, std::int64_t since_ms) {
+    // A check that finds a record just expired has used up the rule's slack, and the work takes some rounds.
+    constexpr std::int64_t kWorkMs = 5 * 60'000;
+    log_.stop_serving(partition, offset, since_ms + partition.policy.segment_ms + kCheckMs + kWorkMs);
+  }
+
+  void move_start(Partition& partition, std::int64_t start, bool by_time) {
+    for (; partition.start < start; ++partition.start) {
+      const std::int64_t expired_ms = partition.at(partition.start).timestamp + partition.policy.retention_ms;
+      stop_serving(partition, partition.start, by_time ? expired_ms : now_ms_);
+    }
+    partition.boundary = std::max(partition.boundary, start);
+  }
+
+  void apply_retention() {
+    checked_ms_ = now_ms_;
+    for (Partition& partition : log_.partitions) {
+      const CleaningPolicy& policy = partition.policy;
+      while (policy.retention_ms >= 0 && partition.start < partition.end() &&
+             partition.at(partition.start).timestamp + policy.retention_ms < now_ms_)
+        move_start(partition, partition.start + 1, true);
+      while (policy.retention_bytes >= 0 && partition.start < partition.end() &&
+             partition.bytes_of(partition.start + 1, partition.end()) >= policy.retention_bytes)
+        move_start(partition, partition.start + 1, false);
+    }
+    segments_.update(now_ms_, true);
+    for (const Partition& partition : log_.partitions) expect_no_needless_shrinking(partition);
+  }
+
+  /// The exceptions are those of docs/internals/decisions/cleaning.md.
+  void expect_no_needless_shrinking(const Partition& partition) {
+    const CleaningPolicy& policy = partition.policy;
+    const std::int64_t share = std::clamp<std::int64_t>(32'768 / workload_.partitions, 8, 256);
+    const bool exceeds_share = policy.retention_ms + kCheckMs >= share * std::max(policy.segment_ms, kCheckMs);
+    const bool is_unpredictable =
+        had_records_deleted_.contains(partition.number) || (policy.retention_bytes >= 0 && workload_.steady_bytes == 0);
+    if (!exceeds_share && !is_unpredictable) {
+      ASSERT_EQ(segments_.recopied_bytes[partition.number], 0)
+          << "retention.ms=" << policy.retention_ms << ", segment.ms=" << policy.segment_ms;
+    }
+    segments_max = std::max<std::int64_t>(segments_max, std::ssize(segments_.of(partition)));
+  }
+
+  void update_deadlines(const Survey& survey) {
+    for (const LogDeadlines::Loss& loss : deadlines_.take_losses(survey)) {
+      const Partition& partition = log_.partitions[loss.partition];
+      deadlines_.note_files(SimulatedLog::files_with(partition, loss.begin.value, loss.end.value),
+                            partition.policy.segment_ms, now_ms_);
+    }
+    deadlines_.note_drops(std::exchange(drops_, {}), {}, now_ms_);
+    deadlines_.finish_round({survey, log_.positions(), log_.spares, {}, now_ms_, kCheckMs});
+    if (deadlines_.is_changed()) stored_ = deadlines_.encode();
+    deadlines_.note_stored();
+  }
+
+  void run_round() {
+    const Survey survey = log_.survey();
+    update_deadlines(survey);
+    const std::vector<FileUse> files = measure_files(survey, log_.files);
+    const std::int64_t available_bytes = workload_.disk_bytes - log_.used_bytes();
+    if (available_bytes < workload_.disk_bytes / 5 + 4 * kFileBytes) short_at_ms_ = now_ms_;
+    const DirectoryState state{.survey = survey,
+                               .deadlines = deadlines_.by_file(),
+                               .files = files,
+                               .spares = log_.spares,
+                               .active_since_ms = deadlines_.active_since_ms(),
+                               .tail_bytes = 16 * kMiB,
+                               .appended = appended_,
+                               .disk = {.eager = available_bytes < workload_.disk_bytes / 5,
+                                        .available_bytes = available_bytes,
+                                        .total_bytes = workload_.disk_bytes},
+                               .resuming_bytes = kReserveBytes,
+                               .has_refused = std::exchange(has_refused_, false),
+                               .now_ms = now_ms_,
+                               .uptime_ms = now_ms_,
+                               .retention_interval_ms = kCheckMs,
+                               .retention_checked_ms = checked_ms_};
+    plan_ = plan_cleaning(state, std::move(plan_.memory));
+    std::int64_t bytes = 0;
+    for (const auto& [index, boundary] : plan_.boundaries) {
+      Partition& partition = log_.partitions[index];
+      bytes += partition.bytes_of(std::exchange(partition.boundary, boundary.value), boundary.value);
+    }
+    moved_bytes += bytes;
+    now_ms_ += bytes / kCopiedBytesPerMs;
+    // The model's segments keep the entry headers, which real ones drop.
+    EXPECT_LE(bytes - bytes / 10, std::max<std::int64_t>(available_bytes, 0)) << "a plan fits into the free space";
+    if (plan_.kind == MoveKind::kOptional) {
+      EXPECT_FALSE(state.has_refused || state.disk.eager) << "optional work stops first";
+    }
+    if (plan_.discards_spares) log_.discard_pool();
+    if (plan_.rolls) log_.roll(now_ms_);
+  }
+
+  /// Where space is short, erasure may be late, but the broker has to know.
+  void expect_erased_in_time() {
+    for (const auto& [file, due_ms] : log_.due_ms) {
+      if (due_ms >= now_ms_ || !log_.is_on_disk(file)) continue;
+      ASSERT_GT(short_at_ms_, now_ms_ - 2 * kCheckMs)
+          << "file " << file.value << " is " << now_ms_ - due_ms << " ms late";
+      ASSERT_TRUE(deadlines_.is_overdue(file, now_ms_ + kCheckMs)) << "file " << file.value;
+    }
+  }
+
+  /// Live records and their second copies take at most one and a half times the live bytes, plus three files. Deleted
+  /// records take at most as much as the live ones where the retention is uniform, and are otherwise bounded by time.
+  void expect_space_bound() {
+    std::int64_t live_bytes = 0;
+    std::int64_t copied_bytes = 0;
+    for (const Partition& partition : log_.partitions) {
+      live_bytes += partition.bytes_of(partition.start, partition.end());
+      for (const auto& [file, offsets] : partition.slices) {
+        const std::int64_t from = std::max(offsets.first, partition.start);
+        if (from < std::min(offsets.second, partition.boundary))
+          copied_bytes += partition.bytes_of(from, std::min(offsets.second, partition.boundary));
+      }
+    }
+    const std::int64_t bytes_max = live_bytes + live_bytes / 2 + 3 * kFileBytes;
+    ASSERT_LE(workload_.uniform ? log_.used_bytes() : live_bytes + copied_bytes, bytes_max);
+  }
+
+  static constexpr std::int64_t kReserveBytes = 32 * kMiB;
+
+  SplitMix random_;
+  const Workload workload_;
+  std::int64_t now_ms_ = 1'700'000'000'000;
+  SimulatedLog log_{kFileBytes, now_ms_};
+  SimulatedSegments segments_{log_, {kCheckMs, workload_.partitions}};
+  std::set<std::uint32_t> had_records_deleted_;
+  LogDeadlines deadlines_;
+  NumberList stored_;
+  DroppedRecords drops_;
+  Plan plan_;
+  AppendedBytes appended_;
+  std::uint32_t topics_ = 0;
+  std::int64_t busy_bytes_ = 30 * kMiB;
+  std::int64_t traffic_ms_ = now_ms_ + 1;  // the first round precedes it
+  std::int64_t checked_ms_ = 0;
+  std::int64_t short_at_ms_ = 0;
+  bool has_refused_ = false;
+};
+
+TEST(PlannerSimulation, ErasesInTimeAndBoundsSecondCopiesWithMixedTopicsOnAnyDisk) {
+  constexpr std::array kDisks{kLargeDiskBytes, 6 * kFileBytes, kLargeDiskBytes, 16 * kFileBytes};
+  std::int64_t moved_bytes = 0;
+  const std::uint64_t seed = test_seed();
+  for (std::uint64_t run = 0; run < test_scale(8, 120) && !HasFailure(); ++run) {
+    SCOPED_TRACE(run);
+    Simulation simulation(seed + run,
+                          {.disk_bytes = kDisks[run % kDisks.size()], .partitions = run % 3 == 0 ? 4000 : 6});
+    simulation.run(120);
+    EXPECT_LE(simulation.moved_bytes, simulation.appended_bytes());
+    moved_bytes += simulation.moved_bytes;
+  }
+  EXPECT_GT(moved_bytes, 10 * kFileBytes);
+}
+
+TEST(PlannerSimulation, KeepsTheSpaceBoundWithOneRetentionAndCopiesOnlyScatteredRecords) {
+  const std::uint64_t seed = test_seed();
+  for (std::uint64_t run = 0; run < test_scale(6, 60) && !HasFailure(); ++run) {
+    SCOPED_TRACE(run);
+    const CleaningPolicy policy{.retention_ms = std::array{kDayMs, 7 * kDayMs, 30 * kDayMs}[run % 3],
+                                .relocates_scattered = run % 2 == 1,
+                                .segment_ms = run % 4 == 0 ? kDayMs : 7 * kDayMs};
+    Simulation simulation(seed + run, {.uniform = policy});
+    simulation.run(120);
+    if (!policy.relocates_scattered) {
+      EXPECT_EQ(simulation.moved_bytes, 0) << "each file expires as a whole in time";
+    }
+    EXPECT_EQ(simulation.refusals, 0);
+  }
+}
+
+TEST(PlannerSimulation, CopiesNothingWhenTrafficResumesAfterAllRecordsHaveExpired) {
+  constexpr std::uint64_t kSeedWithAQuietWeek = 1'594'523'045;
+  Simulation simulation(
+      kSeedWithAQuietWeek,
+      {.uniform = CleaningPolicy{.retention_ms = kDayMs, .relocates_scattered = false, .segment_ms = 7 * kDayMs}});
+  simulation.run(60);
+  EXPECT_EQ(simulation.moved_bytes, 0);
+}
+
+TEST(PlannerSimulation, CopiesNoRecordTwiceInSteadyRetentionWithinTheShareOfSegments) {
+  struct Case {
+    const char* name;
+    CleaningPolicy policy;
+    std::int64_t partitions;
+    std::int64_t steady_bytes;
+  };
+  const std::vector<Case> cases{
+      {"defaults", {.retention_ms = 7 * kDayMs, .segment_ms = 7 * kDayMs}, 4000, 20 * kMiB},
+      {"the whole share", {.retention_ms = 7 * kDayMs, .segment_ms = kDayMs}, 4000, 100'000},
+      {"the whole share in bursts", {.retention_ms = 7 * kDayMs, .segment_ms = kDayMs}, 4000, 0},
+      {"a short segment.ms", {.retention_ms = 28 * kDayMs, .segment_ms = kHourMs}, 100, 4 * kMiB},
+      {"a size", {.retention_bytes = 100 * kMiB, .segment_ms = 7 * kDayMs}, 4000, 4 * kMiB},
+      {"a size and little traffic", {.retention_bytes = 2 * kMiB, .segment_ms = kDayMs}, 100, 50'000},
+  };
+  for (const Case& each : cases) {
+    SCOPED_TRACE(each.name);
+    CleaningPolicy policy = each.policy;
+    policy.relocates_scattered = true;
+    Simulation simulation(test_seed(),
+                          {.uniform = policy, .partitions = each.partitions, .steady_bytes = each.steady_bytes});
+    simulation.run(120);
+    EXPECT_TRUE(simulation.moved_bytes > 0 || each.steady_bytes == 0) << "the records get into segments";
+    EXPECT_EQ(simulation.recopied_bytes(), 0);
+  }
+}
+
+TEST(PlannerSimulation, ShrinksInsteadOfExceedingTheShareOfSegments) {
+  const CleaningPolicy policy{.retention_ms = 28 * kDayMs, .relocates_scattered = true, .segment_ms = kHourMs};
+  Simulation simulation(test_seed(), {.uniform = policy, .partitions = 4000, .steady_bytes = 4 * kMiB});
+  simulation.run(120);
+  EXPECT_GT(simulation.recopied_bytes(), 0);
+  EXPECT_LE(simulation.recopied_bytes(), 2 * simulation.moved_bytes);
+  EXPECT_LE(simulation.segments_max, 64);
+}
+
+TEST(Planner, LooksOnlyAtTheFilesThatHaveChanged) {
+  std::int64_t now_ms = 1'700'000'000'000;
+  SimulatedLog log(kFileBytes, now_ms);
+  log.partitions = {{1, {.retention_ms = kHourMs}, 64'000}, {2, {.retention_ms = 20 * kDayMs}, 64'000}};
+  for (int file = 0; file < 500; ++file) {
+    log.append(log.partitions[0], kFileBytes / 4 * 3, now_ms);
+    log.append(log.partitions[1], kFileBytes / 8, now_ms);
+    log.append(log.partitions[1], kFileBytes / 8, now_ms);
+  }
+  log.partitions[0].start = log.partitions[0].boundary = 500;
+  now_ms += 15 * kDayMs;
+  Plan plan;
+  const auto examined_files = [&] {
+    const Survey survey = log.survey();
+    const std::vector<FileUse> files = measure_files(survey, log.files);
+    const std::map<LogPosition, std::int64_t> deadlines;
+    plan = plan_cleaning({.survey = survey, .deadlines = deadlines, .files = files, .now_ms = ++now_ms}, plan.memory);
+    return plan.examined_files;
+  };
+  EXPECT_EQ(examined_files(), 499) << "all are mostly dead, and wait for the rest to expire";
+  EXPECT_EQ(examined_files(), 0);
+  log.partitions[1].start = log.partitions[1].boundary = 1;
+  EXPECT_EQ(examined_files(), 1);
+  log.partitions[1].policy.retention_ms = -1;
+  EXPECT_LT(examined_files(), 40) << "no more than one plan can move";
+  EXPECT_FALSE(plan.boundaries.empty());
+}
+
+TEST(Planner, RewritesTheInternalTopicsForEachNewFileOnlyIfOtherRecordsFilledIt) {
+  struct Case {
+    std::int64_t internal_bytes;
+    std::int64_t bytes_per_second;
+    bool deletes_in_active_file;
+    int rewrites;
+  };
+  constexpr std::int64_t kStartMs = 1'700'000'000'000;
+  constexpr int kSeconds = 60;
+  constexpr std::int64_t kPauseMs = 20'000;
+  // In the last case, the second rewrite follows the one roll that erasure asks for.
+  for (const Case& each : {Case{kMiB, kFileBytes, false, kSeconds}, Case{kFileBytes, kFileBytes, false, 8},
+                           Case{kFileBytes, 0, false, 3}, Case{kFileBytes, 0, true, 4}}) {
+    Plan plan;
+    int rewrites = 0;
+    for (int second = 0; second < kSeconds; ++second) {
+      std::vector<FileUse> files(2);
+      files[0].file.position = LogPosition{second * kFileBytes};
+      files[0].file.bytes = kFileBytes;
+      files[0].internal_bytes = each.internal_bytes;
+      files[0].user_bytes = kFileBytes - each.internal_bytes;
+      files[1].file.position = LogPosition{(second + 1) * kFileBytes};
+      files[1].file.active = true;
+      std::map<LogPosition, std::int64_t> deadlines{{files[0].file.position, kStartMs}};
+      if (each.deletes_in_active_file && second == 0) deadlines[files[1].file.position] = kStartMs;
+      const Survey survey;
+      const std::int64_t uptime_ms = std::int64_t{1000} * second;
+      plan = plan_cleaning({.survey = survey,
+                            .deadlines = deadlines,
+                            .files = files,
+                            .appended = {second * each.bytes_per_second},
+                            .now_ms = kStartMs + uptime_ms,
+                            .uptime_ms = uptime_ms,
+                            .retention_interval_ms = 2 * kPauseMs},
+                           plan.memory);
+      rewrites += plan.rewrites_internal_topics ? 1 : 0;
+    }
+    EXPECT_EQ(rewrites, each.rewrites) << each.internal_bytes << " bytes, " << each.bytes_per_second << " a second";
+  }
+}
+
+/// A file that only internal records keep, and the active file.
+std::vector<FileUse> internally_pinned_file(std::int64_t number, std::int64_t internal_bytes) {
+  std::vector<FileUse> files(2);
+  files[0].file.position = LogPosition{number * kFileBytes};
+  files[0].file.bytes = kFileBytes;
+  files[0].internal_bytes = internal_bytes;
+  files[1].file.position = LogPosition{(number + 1) * kFileBytes};
+  files[1].file.active = true;
+  return files;
+}
+
+TEST(Planner, PausesTheRewritesThatDoNotFreeTheirFileUnlessRecordsAreRefused) {
+  const auto rewrites_in_100_seconds = [](bool is_freed, bool refuses) {
+    Plan plan;
+    int rewrites = 0;
+    for (std::int64_t second = 0; second < 100; ++second) {
+      const std::vector<FileUse> files = internally_pinned_file(is_freed ? second / 3 : 0, kMiB);
+      const std::map<LogPosition, std::int64_t> deadlines;
+      const Survey survey;
+      plan = plan_cleaning({.survey = survey,
+                            .deadlines = deadlines,
+                            .files = files,
+                            .has_refused = refuses,
+                            .now_ms = 1000 * second,
+                            .uptime_ms = 1000 * second},
+                           plan.memory);
+      rewrites += plan.rewrites_internal_topics ? 1 : 0;
+    }
+    return rewrites;
+  };
+  EXPECT_EQ(rewrites_in_100_seconds(false, false), 8 + 3);
+  EXPECT_EQ(rewrites_in_100_seconds(true, false), 100);
+  EXPECT_EQ(rewrites_in_100_seconds(false, true), 100);
+}
+
+TEST(Planner, PlansTheSecondRewriteOfAnOverdueFileForTheEndOfThePause) {
+  constexpr std::int64_t kNowMs = 1'700'000'000'000;
+  constexpr std::int64_t kPauseMs = 20'000;
+  const std::vector<FileUse> files = internally_pinned_file(0, kFileBytes);
+  const std::map<LogPosition, std::int64_t> deadlines{{files[0].file.position, kNowMs - 60'000}};
+  const Survey survey;
+  const auto plan_after = [&](std::int64_t elapsed_ms, const PlannerMemory& memory) {
+    return plan_cleaning({.survey = survey,
+                          .deadlines = deadlines,
+                          .files = files,
+                          .now_ms = kNowMs + elapsed_ms,
+                          .uptime_ms = kPauseMs + elapsed_ms,
+                          .retention_interval_ms = 2 * kPauseMs},
+                         memory);
+  };
+  const Plan first = plan_after(0, {});
+  ASSERT_TRUE(first.rewrites_internal_topics);
+  const Plan second = plan_after(1000, first.memory);
+  EXPECT_FALSE(second.rewrites_internal_topics);
+  EXPECT_EQ(second.next_plan_ms, kNowMs + kPauseMs);
+  EXPECT_TRUE(plan_after(kPauseMs, second.memory).rewrites_internal_topics);
+}
+
+}  // namespace planner_test
+}  // namespace
+}  // namespace braid::storage

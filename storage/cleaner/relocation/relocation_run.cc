@@ -1,0 +1,109 @@
+#include "storage/cleaner/relocation/relocation_run.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "protocol/base/check.h"
+#include "storage/cleaner/limits.h"
+#include "storage/env/file_syncs.h"
+#include "storage/relocation/relocated_writer.h"
+
+namespace braid::storage {
+
+void PartitionMove::hold(const protocol::RecordBatch& batch) {
+  const ByteView bytes = batch.bytes();
+  if (batches.empty() || batches.back().capacity() - batches.back().size() < bytes.size()) {
+    batches.emplace_back().reserve(std::max(kHeldPieceBytes, bytes.size()));
+    held_bytes += static_cast<std::int64_t>(batches.back().capacity());
+  }
+  batches.back().insert(batches.back().end(), bytes.begin(), bytes.end());
+  read_end = Offset{batch.next_offset()};
+}
+
+Result<Work> RelocationRun::copy(PartitionMove& move) {
+  SurveyedPartition& partition = move.partition;
+  const auto refresh = [&] {
+    if (access_.exists(partition)) return access_.refresh(partition);
+    move.is_readable = false;
+    move.release();
+  };
+  TRY_DO(access_.host().on_lane(refresh));
+  if (partition.entry.boundary >= move.read_end) move.release();
+
+  const RelocationEntry& entry = partition.entry;
+  const CleaningPolicy& policy = partition.configured;
+  // Compaction replaces whole segments, so their size decides how much free space it needs.
+  RelocatedWriter writer(access_.store().relocated_files(), entry,
+                         policy.compacts ? std::min(policy.segment_bytes, access_.range_bytes()) : policy.segment_bytes,
+                         partition.live_bytes(), access_.segment_budget().for_relocation(policy));
+  CutTracker tracker(partition.spans, entry.boundary);
+  bool was_swept = false;
+  bool is_interrupted = false;
+  const auto append = [&](const protocol::RecordBatch& batch) -> Result<ScanStep> {
+    if (batch.base_offset() > tracker.cut().offset.value) return make_error_code(StorageErrc::corrupt);
+    if (!prepared_) TRY_DO(access_.prepare_segments());
+    prepared_ = true;
+    if (writer.written_bytes() == 0) was_swept = access_.sweep_later(entry.key);
+    TRY_DO(writer.append(batch.bytes()));
+    tracker.pass(batch);
+    access_.spend(2 * batch.bytes().size());
+    is_interrupted = access_.step_is_over();
+    return continue_if(!is_interrupted);
+  };
+  for (const Bytes& piece : move.batches) {
+    for (ByteView rest = piece; !rest.empty() && !is_interrupted;) {
+      const BatchSummary batch = *summarize_batch(rest);
+      const ByteView bytes = rest.first(static_cast<std::size_t>(batch.bytes));
+      // Retention, compaction or an earlier step may have moved the boundary since the read.
+      if (batch.end > entry.boundary) TRY_DO(append(protocol::RecordBatch(bytes)));
+      rest = rest.subspan(bytes.size());
+    }
+  }
+  const auto append_if_old = [&](const protocol::RecordBatch& batch) -> Result<ScanStep> {
+    const std::int64_t from_ms = partition.age_from_ms(Offset{batch.next_offset()}, batch.max_timestamp(), now_ms_);
+    return later_by(from_ms, policy.relocate_after_ms) > now_ms_ ? ScanStep::kStop : append(batch);
+  };
+  if (policy.relocate_after_ms >= 0 && move.is_readable && move.read_end >= move.boundary && !is_interrupted)
+    TRY_DO(access_.scan(partition, tracker.cut().offset, partition.stable_end, append_if_old));
+
+  if (writer.written_bytes() == 0) return Work::kDone;
+  TRY(std::vector<RelocatedSegment> segments, writer.finish());
+  protocol::check(segments.back().info.end == tracker.cut().offset, "the segments end at the new boundary");
+  copies_.push_back({partition, std::move(segments), tracker.cut(), was_swept});
+  bytes_ += writer.written_bytes();
+  return done_if(!is_interrupted);
+}
+
+Result<void> RelocationRun::sync_segments() {
+  PathSet paths;
+  for (const Copy& each : copies_) {
+    const RelocationEntry& before = each.partition.entry;
+    const auto written = std::span(each.segments).subspan(std::max<std::size_t>(before.segments.size(), 1) - 1);
+    paths.merge(relocated_paths(before.key, written));
+  }
+  return access_.store().relocated_files().sync(paths);
+}
+
+Result<void> RelocationRun::commit() {
+  if (copies_.empty()) return protocol::ok();
+  TRY_DO(sync_segments());
+  TRY_DO(watch_.verify());
+  const auto record = [&](std::size_t index) -> Result<LogPosition> {
+    const Copy& each = copies_[index];
+    if (!access_.exists(each.partition)) return LogPosition{0};
+    RelocationEntry changed = each.partition.entry;
+    protocol::check(changed.boundary < each.boundary.offset, "a copy raises the boundary, so no record moves twice");
+    changed.segments = each.segments;
+    changed.boundary = each.boundary.offset;
+    TRY(const LogPosition position,
+        access_.store().commit(each.partition.id, std::move(changed), each.boundary.dead_bytes));
+    const RelocationEntry& committed = *access_.store().table().find(each.partition.id)->entry;
+    if (each.was_swept && committed.segments.size() == each.segments.size()) access_.skip_sweep(committed.key);
+    return position;
+  };
+  TRY_DO(access_.change_each(copies_.size(), record));
+  access_.counters().relocated_bytes += bytes_;
+  return access_.sync();
+}
+
+}  // namespace braid::storage

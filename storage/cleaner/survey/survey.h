@@ -1,0 +1,75 @@
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "protocol/records/record_batch.h"
+#include "storage/cleaner/survey/policy.h"
+#include "storage/relocation/relocation_entry.h"
+#include "storage/relocation/span.h"
+
+namespace braid::storage {
+
+/// A copy of what the cleaner needs to know about one partition.
+struct SurveyedPartition {
+  PartitionId id = {};
+  std::string topic_name = {};
+  bool internal = false;
+  bool applies_retention = true;
+  bool has_local_limits = false;
+  bool frees_full_disk = false;
+  CleaningPolicy configured = {};
+  CleaningPolicy policy = {};  // as configured, less what is on hold
+  Offset stable_end = {};
+  Offset high_watermark = {};
+  Offset retained_from{INT64_MAX};
+  std::uint32_t truncations = 0;
+  RelocationEntry entry = {};
+  std::vector<Span> spans = {};  // merged outside the files that the survey lists; see ListedFiles
+  /// With relocates_scattered: what the CommitLog still holds of the live records that have been relocated.
+  std::vector<Span> duplicates = {};
+  Offset undated_end = {};  // after the last batch without a timestamp that was appended since startup
+
+  // From ArrivalTimes.
+  std::vector<AgeMark> arrivals = {};
+  std::int64_t undated_from_ms = INT64_MAX;  // for a batch without a timestamp if there are no arrivals
+
+  /// "topic-partition", for messages.
+  std::string name() const;
+  std::int64_t live_bytes() const;
+  /// About how much of the layout's own files the records from the boundary to `end` take.
+  std::int64_t unmoved_bytes(Offset end) const;
+  Offset dirty_begin() const { return std::max(entry.start, entry.compaction.clean_end); }
+  bool is_in_shared_files() const { return !spans.empty() && spans.back().log_file; }
+
+  /// True if committed records at or above `from` may have no timestamp, or one in the future.
+  bool has_unusable_timestamps(Offset from, std::int64_t now_ms) const;
+  /// A time at which the records below `end` are known to have existed, or INT64_MAX.
+  std::int64_t arrival_ms(Offset end) const;
+  /// The time from which the age of a batch counts, given its end offset and its greatest timestamp.
+  std::int64_t age_from_ms(Offset end, std::int64_t timestamp_max, std::int64_t now_ms) const;
+  /// The latest such time of the span's batches.
+  std::int64_t age_from_ms(const Span& span, std::int64_t now_ms) const;
+};
+
+using Survey = std::vector<SurveyedPartition>;
+
+/// Follows batches that are read in order from the beginning of a span, to know the Cut after the last one.
+class CutTracker {
+ public:
+  /// The spans must outlive this object.
+  CutTracker(std::span<const Span> spans, Offset from) : spans_(spans), cut_{.offset = from} {}
+  void pass(const protocol::RecordBatch& batch);
+  const Cut& cut() const { return cut_; }
+
+ private:
+  std::span<const Span> spans_;
+  std::int64_t passed_bytes_ = 0;  // in the first of spans_
+  Cut cut_;
+};
+
+}  // namespace braid::storage
