@@ -25,6 +25,7 @@
 #include "broker/shutdown_sequence.h"
 #include "broker/tiering/service/tiering.h"
 #include "broker/token_upkeep.h"
+#include "storage/env/io_scheduler.h"
 
 namespace braid::broker {
 
@@ -304,14 +305,28 @@ bool Broker::Wiring::may_have_hung_threads() const {
          std::ranges::any_of(parts_->stores.all(), has_failed);
 }
 
+constexpr storage::UnpacedReason kLaneThreadReason = "every request waits for the lane, also at startup and shutdown";
+
 Broker::Broker(BrokerSettings settings, const Config& config, Authentication& authentication,
                const protocol::Clock& clock)
     : wiring_(std::make_unique<Wiring>(std::move(settings), config, authentication, clock)) {}
 Broker::~Broker() = default;
 
-std::string Broker::open(const std::optional<StorageDesign>& design) { return wiring_->open(design); }
-std::string Broker::ensure_topic(NewTopic topic) { return wiring_->ensure_topic(std::move(topic)); }
-int Broker::run() { return wiring_->run(); }
+std::string Broker::open(const std::optional<StorageDesign>& design) {
+  const storage::UnpacedIo unpaced(kLaneThreadReason);
+  return wiring_->open(design);
+}
+
+std::string Broker::ensure_topic(NewTopic topic) {
+  const storage::UnpacedIo unpaced(kLaneThreadReason);
+  return wiring_->ensure_topic(std::move(topic));
+}
+
+int Broker::run() {
+  const storage::UnpacedIo unpaced(kLaneThreadReason);
+  return wiring_->run();
+}
+
 bool Broker::may_have_hung_threads() const { return wiring_->may_have_hung_threads(); }
 
 }  // namespace braid::broker

@@ -18,7 +18,6 @@
 #include "broker/runtime/spawn.h"
 #include "protocol/base/check.h"
 #include "storage/cleaner/limits.h"
-#include "storage/env/io_scheduler.h"
 
 namespace braid::broker {
 namespace {
@@ -51,7 +50,6 @@ LogCleaner::LogCleaner(PartitionRegistry& registry, MetadataLog& metadata, const
       cleaner_(*store.parts().relocation, *this, registry.lane().clock()),
       thread_([this] {
         static_cast<void>(::pthread_setname_np(::pthread_self(), "braid-cleaner"));  // only for `top -H`
-        const storage::IoScope scope(store_.disk().scheduler(), storage::IoClass::kBackground);
         cleaner_.run();
       }) {}
 

@@ -16,7 +16,7 @@ namespace braid::broker {
 
 /// The files and the store of an open data directory. Each member depends on the ones before it.
 struct DataDirectory {
-  std::unique_ptr<storage::IoScheduler> scheduler;
+  std::shared_ptr<storage::IoScheduler> scheduler;  // paces `files`
   std::shared_ptr<storage::DiskActivity> activity;  // the calls that are modifying `files`
   std::unique_ptr<storage::FileSystem> files;       // the shard's directory
   storage::OpenedStore layout;

@@ -32,7 +32,7 @@ void DiskQueue::admit_background() {
 void DiskQueue::start(Tasks::iterator task) {
   threads().run([this, task] {
     if (!task->is_claimed.exchange(true)) {
-      const storage::IoScope scope(scheduler_, task->io_class);
+      const storage::IoScope scope(task->io_class);
       task->is_running.store(true, std::memory_order_relaxed);
       task->progress.track(task->work);
       task->is_running.store(false, std::memory_order_relaxed);
@@ -83,6 +83,7 @@ bool DiskQueue::run_blocking(std::function<void()> work) {
   const std::future<void> ended = call->ended.get_future();
   if (!blocking_thread_) blocking_thread_.emplace(1);
   blocking_thread_->run([call, owned = std::move(work)] {
+    const storage::UnpacedIo unpaced("the lane is blocked until this read ends");
     call->progress.track(owned);
     call->ended.set_value();
   });

@@ -40,12 +40,8 @@ class DiskQueue {
   };
 
   /// The threads start with the first work. `give_up` must fail the store.
-  /// The scheduler may be null, and must otherwise outlive this object.
-  DiskQueue(boost::asio::io_context& lane, std::size_t thread_count, std::function<void()> give_up,
-            storage::IoScheduler* io_scheduler = nullptr)
-      : lane_(lane), thread_count_(thread_count), give_up_(std::move(give_up)), scheduler_(io_scheduler) {}
-
-  storage::IoScheduler* scheduler() const { return scheduler_; }
+  DiskQueue(boost::asio::io_context& lane, std::size_t thread_count, std::function<void()> give_up)
+      : lane_(lane), thread_count_(thread_count), give_up_(std::move(give_up)) {}
 
   /// Calls `done` on the lane, never before returning. `work` is destroyed on the lane. Background work waits here
   /// while it would take more than half of the threads.
@@ -98,7 +94,6 @@ class DiskQueue {
   boost::asio::io_context& lane_;
   const std::size_t thread_count_;
   const std::function<void()> give_up_;
-  storage::IoScheduler* const scheduler_;
   std::optional<Duration> blocking_timeout_;
   Tasks tasks_;
   std::deque<Tasks::iterator> unadmitted_;

@@ -65,16 +65,15 @@ HostedStore::HostedStore(StoreSet& owner, std::size_t number, const StoreParts& 
       index_(number),
       parts_(parts),
       producer_keeper_(parts.log, producer_expiration_ms),
-      disk_(
-          lane_.loop(), resource_plan().reader_count, [this] { fail(); },
-          parts.directory != nullptr ? parts.directory->scheduler.get() : nullptr) {}
+      disk_(lane_.loop(), resource_plan().reader_count, [this] { fail(); }) {}
 
 HostedStore::~HostedStore() = default;
 
 void HostedStore::start() {
   disk_.threads();  // later there may be no address space left for them
   threads_ = std::make_unique<storage::StoreThreads>(
-      log(), lane_.clock(), [this] { post_to(lane_.loop(), [this] { turn(); }); }, disk_.scheduler());
+      log(), lane_.clock(), [this] { post_to(lane_.loop(), [this] { turn(); }); },
+      parts_.directory != nullptr ? parts_.directory->scheduler.get() : nullptr);
   tell_writer_soon();
 }
 

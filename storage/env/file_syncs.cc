@@ -17,11 +17,11 @@ namespace {
 /// With a permit for each, a job would spend most of its share of a busy disk on waiting for them.
 constexpr std::size_t kFsyncsPerPermit = 8;
 
-Result<void> sync_each_path(const PathSet& paths, const auto& sync) {
+Result<void> sync_each_path(const FileSystem& files, const PathSet& paths, const auto& sync) {
   std::optional<IoPermit> permit;
   std::size_t count = 0;
   for (const std::string& path : paths) {
-    if (count++ % kFsyncsPerPermit == 0) permit.emplace(kIoOperationBytes);
+    if (count++ % kFsyncsPerPermit == 0) permit.emplace(files.scheduler(), kIoOperationBytes);
     const Result<void> synced = sync(path);
     if (is_disk_full(synced)) return file_error(EIO);
     if (synced.has_error() && !is_missing(synced.error())) return synced;
@@ -46,21 +46,22 @@ Result<void> collect_sync_paths(FileSystem& files, const std::string& directory,
 
 Result<void> sync_files(FileSystem& files, const PathSet& paths) {
   // The fsync of a file whose data is still in memory commits the journal again. A paced thread has left no such file.
-  if (!IoScope::is_paced()) {
+  if (!IoPermit::is_needed(files.scheduler())) {
     for (const std::string& path : paths) {
       const auto file = files.open(path, {.mode = OpenMode::kWrite});
       if (file.has_error() && !is_missing(file.error())) return file.error();
       if (file.has_value()) (*file)->start_write_back();
     }
   }
-  return sync_each_path(paths, [&](const std::string& path) -> Result<void> {
+  return sync_each_path(files, paths, [&](const std::string& path) -> Result<void> {
     TRY(const std::unique_ptr<File> file, files.open(path, {.mode = OpenMode::kWrite}));
     return file->sync();
   });
 }
 
 Result<void> sync_directories(FileSystem& files, const PathSet& directories) {
-  return sync_each_path(directories, [&](const std::string& directory) { return files.sync_directory(directory); });
+  return sync_each_path(files, directories,
+                        [&](const std::string& directory) { return files.sync_directory(directory); });
 }
 
 Result<void> sync_tree(FileSystem& files, const std::string& directory) {

@@ -75,13 +75,22 @@ boost::system::error_code file_error(int error_number) { return {error_number, b
 
 Result<void> File::punch_hole(FileRange /*range*/) { return file_error(EOPNOTSUPP); }
 
+bool File::is_paced() const { return IoPermit::is_needed(scheduler_.get()); }
+
+// A buffered read takes its permits in read_some(), which knows what the page cache lacks.
+Result<std::size_t> File::read_direct_paced(std::uint64_t at, MutableBytes into) {
+  const IoPermit permit(scheduler_.get(), std::ssize(into));
+  return read_some(at, into.first(static_cast<std::size_t>(permit.bytes())));
+}
+
 Result<std::size_t> File::read(std::uint64_t at, MutableBytes into) {
   check(!direct_ || (is_aligned(at) && is_aligned(into)), "a direct read is aligned");
   std::size_t done = 0;
   Interruptions interruptions;
   while (done < into.size()) {
     ReadProgress::step();
-    const Result<std::size_t> read = read_some(at + done, into.subspan(done));
+    const MutableBytes rest = into.subspan(done);
+    const Result<std::size_t> read = direct_ ? read_direct_paced(at + done, rest) : read_some(at + done, rest);
     if (read.has_error()) {
       if (interruptions.may_try_again(read.error())) continue;
       return read.error();
@@ -97,14 +106,19 @@ Result<std::size_t> File::read(std::uint64_t at, MutableBytes into) {
 Result<void> File::write(std::uint64_t at, ByteView bytes) { return write(at, std::span(&bytes, 1)); }
 
 Result<void> File::write_paced(std::uint64_t at, std::span<const ByteView> pieces) {
-  {
-    const IoScope into_page_cache(IoClass::kUnpaced);
-    TRY_DO(write(at, pieces));
-  }
   std::uint64_t end = at;
   for (const ByteView piece : pieces) end += piece.size();
+  if (direct_) {
+    // The write is not split, because each part would change metadata that a commit of the log then has to sync.
+    const IoPermit permit(scheduler_.get(), static_cast<std::int64_t>(end - at));
+    return write(at, pieces);
+  }
+  {
+    const UnpacedIo unpaced(UnpacedIo::kWriteBackFollows);
+    TRY_DO(write(at, pieces));
+  }
   while (at < end) {
-    const IoPermit permit(static_cast<std::int64_t>(end - at));
+    const IoPermit permit(scheduler_.get(), static_cast<std::int64_t>(end - at));
     const FileRange range{at, static_cast<std::uint64_t>(permit.bytes())};
     TRY_DO(write_back(range));
     at += range.bytes;
@@ -113,7 +127,7 @@ Result<void> File::write_paced(std::uint64_t at, std::span<const ByteView> piece
 }
 
 Result<void> File::write(std::uint64_t at, std::span<const ByteView> pieces) {
-  if (!direct_ && IoScope::is_paced()) return write_paced(at, pieces);
+  if (is_paced()) return write_paced(at, pieces);
   check(!direct_ || (is_aligned(at) && std::ranges::all_of(pieces, [](ByteView piece) { return is_aligned(piece); })),
         "a direct write is aligned");
   Remainder remainder(pieces);

@@ -20,6 +20,8 @@ using protocol::ByteView;
 using protocol::MutableBytes;
 using protocol::Result;
 
+class IoScheduler;
+
 /// An errno as an error, in boost's system category: compare it with boost::system::errc values.
 boost::system::error_code file_error(int error_number);
 /// True for the error that says that there is no such file or directory.
@@ -91,7 +93,7 @@ class File {
   /// the last, and nothing else is read.
   virtual void read_ahead(std::uint64_t at, std::uint64_t bytes) = 0;
   /// Hints that these scattered ranges are about to be read, so that the disk can work on them in parallel. Their
-  /// positions rise. A paced thread (IoScope) waits until they are in the page cache.
+  /// positions rise. If is_paced(), it waits until they are in the page cache.
   virtual void prefetch(std::span<const FileRange> /*ranges*/) {}
   /// For MappedFile. Negative unless this is a file of the operating system.
   virtual int descriptor() const { return -1; }
@@ -101,6 +103,13 @@ class File {
   /// Direct I/O was asked for and given, so alignment is due.
   bool direct() const { return direct_; }
 
+  /// Null unless the file was opened through pace_file_system().
+  const std::shared_ptr<IoScheduler>& scheduler() const { return scheduler_; }
+  /// Must be called before the file is used.
+  virtual void set_scheduler(const std::shared_ptr<IoScheduler>& io_scheduler) { scheduler_ = io_scheduler; }
+  /// Whether the calling thread's reads and writes of this file wait for permits at the moment.
+  bool is_paced() const;
+
  protected:
   explicit File(bool direct) : direct_(direct) {}
 
@@ -109,9 +118,11 @@ class File {
   virtual Result<std::size_t> write_some(std::uint64_t at, std::span<const ByteView> pieces) = 0;
 
  private:
+  Result<std::size_t> read_direct_paced(std::uint64_t at, MutableBytes into);
   Result<void> write_paced(std::uint64_t at, std::span<const ByteView> pieces);
 
   const bool direct_;
+  std::shared_ptr<IoScheduler> scheduler_;
 };
 
 /// Held until it is destroyed or the process ends, whatever way it ends.
@@ -171,6 +182,8 @@ class FileSystem {
   virtual Result<void> sync_directory(std::string_view directory) = 0;
   /// Counted by track_disk_activity(). A file system with a single writer needs no count.
   virtual SyncFailures sync_failures() const { return {}; }
+  /// The scheduler of pace_file_system(), or null.
+  virtual IoScheduler* scheduler() const { return nullptr; }
   /// Makes the file when missing. EAGAIN while another holder, in this process or not, has it.
   virtual Result<std::unique_ptr<FileLock>> lock(std::string_view path) = 0;
   virtual Result<DiskSpace> space() = 0;

@@ -16,7 +16,8 @@ inline constexpr std::int64_t kIoOperationBytes = std::int64_t{40} << 10;
 inline constexpr std::int64_t kIoPieceBytes = std::int64_t{256} << 10;
 /// Enough to saturate a local NVMe disk.
 inline constexpr std::int64_t kIoLimitBytesMax = std::int64_t{16} << 20;
-/// A request is admitted after this time whatever is in flight, so that a hung read does not stop other work.
+/// A request is admitted after this time whatever is in flight, and counts against the limit for no longer, so that a
+/// stalled call does not hold up other work.
 inline constexpr std::chrono::milliseconds kIoWaitMax{250};
 
 /// Decides how much I/O may be in flight beside a directory's log, and which request goes next. It has no clock, no
@@ -44,12 +45,20 @@ class IoAdmission {
   std::int64_t in_flight_bytes() const { return in_flight_bytes_; }
 
  private:
-  std::vector<Request> waiting_;  // by due time; at most one per thread
+  struct Admitted {
+    std::uint64_t id = 0;
+    std::int64_t bytes = 0;  // 0 once it has stalled
+    protocol::Instant at = {};
+  };
+
+  std::vector<Request> waiting_;     // by due time; at most one per thread
+  std::vector<Admitted> in_flight_;  // at most one per thread
   std::uint64_t last_id_ = 0;
   std::int64_t limit_bytes_ = kIoPieceBytes;
   std::int64_t in_flight_bytes_ = 0;
   bool was_limited_ = false;                 // since the last durable write
   std::chrono::nanoseconds undisturbed_{0};  // the average durable write with nothing else in flight
+  std::chrono::nanoseconds recent_{0};       // the average of the last few durable writes
   protocol::Instant last_write_at_ = {};
   protocol::Instant last_release_at_ = {};
   protocol::Instant reserved_until_ = {};  // for the next request of a reader that has just completed one

@@ -42,6 +42,12 @@ class DiskSimulation {
     return totals_;
   }
 
+  /// Only before run(). The readers are idle, and each write takes this long.
+  void write_alone(nanoseconds each, int count) {
+    for (int i = 0; i < count; ++i, now_ += each) admission_.note_durable_write(now_, now_ + each);
+    write_began_at_ = now_;
+  }
+
  private:
   struct Reader {
     IoClass io_class;
@@ -114,6 +120,37 @@ TEST(IoAdmission, AdmitsAHigherClassFirstAndEverythingAfterABoundedWait) {
   EXPECT_FALSE(admission.try_admit(urgent, start + 1ms));
   ASSERT_EQ(admission.try_admit(consumer, start + 2ms), start + kIoWaitMax);
   EXPECT_FALSE(admission.try_admit(consumer, start + kIoWaitMax)) << "the urgent request hangs";
+}
+
+TEST(IoAdmission, AStalledCallDelaysOtherRequestsOnlyOnce) {
+  IoAdmission admission;
+  const auto stalled = admission.enqueue(IoClass::kBackground, kIoPieceBytes, Instant{});
+  ASSERT_FALSE(admission.try_admit(stalled, Instant{}));
+  const Instant now = Instant{} + kIoWaitMax;
+  const auto next = admission.enqueue(IoClass::kHigh, kIoPieceBytes, now);
+  ASSERT_FALSE(admission.try_admit(next, now));
+  admission.release(stalled, now);
+  EXPECT_EQ(admission.in_flight_bytes(), kIoPieceBytes);
+}
+
+TEST(IoAdmission, DoesNotTakeWritesThatAnotherProgramSlowedDownAsTheNorm) {
+  DiskSimulation disk(1, std::vector(4, IoClass::kForeground));
+  disk.write_alone(100ms, 200);
+  EXPECT_LT(disk.run(125, 3s).write_p99, 20ms);
+}
+
+TEST(IoAdmission, ShortBurstsOnTheDisksCreditDoNotAddUpToALargeLimit) {
+  IoAdmission admission;
+  Instant now;
+  for (int write = 0; write < 20'000; ++write, now += 1ms) {
+    if (write % 1000 < 20) {
+      const auto request = admission.enqueue(IoClass::kForeground, kIoLimitBytesMax, now);
+      ASSERT_FALSE(admission.try_admit(request, now));
+      admission.release(request, now + 500us);
+    }
+    admission.note_durable_write(now, now + 1ms);
+  }
+  EXPECT_LT(admission.limit_bytes(), 2 * kIoPieceBytes);
 }
 
 TEST(IoAdmission, DoesNotRaiseALimitThatIsNotUsed) {

@@ -8,10 +8,9 @@ class IoScheduler;
 
 /// The order in which work gets the disk while durable writes are using it.
 enum class IoClass : std::uint8_t {
-  kUnpaced,     // the log, and whatever producers or the lane wait for
   kHigh,        // what producers will soon wait for, such as freeing a nearly full disk
   kForeground,  // consumers and replicas
-  kBackground,  // relocation, compaction, retention, moves, uploads and indexing
+  kBackground,  // the default: relocation, compaction, retention, moves, uploads and indexing
 };
 
 }  // namespace braid::storage

@@ -11,7 +11,9 @@ namespace {
 /// Long enough to protect a producer that sends once a second.
 constexpr std::chrono::seconds kPacingAfterWrite{2};
 
-thread_local const IoScope* innermost_scope = nullptr;
+thread_local IoClass thread_io_class = IoClass::kBackground;
+thread_local std::string_view thread_unpaced_reason;
+thread_local bool thread_holds_permit = false;
 
 }  // namespace
 
@@ -49,29 +51,34 @@ void IoScheduler::release(const IoAdmission::Request& request) {
   changed_.notify_all();
 }
 
-IoScope::IoScope(IoScheduler* scheduler, IoClass io_class)
-    : enclosing_(std::exchange(innermost_scope, this)), scheduler_(scheduler), class_(io_class) {}
+IoScope::IoScope(IoClass io_class) : enclosing_(std::exchange(thread_io_class, io_class)) {}
 
-IoScope::IoScope(IoClass io_class)
-    : IoScope(innermost_scope == nullptr ? nullptr : innermost_scope->scheduler_, io_class) {}
+IoScope::~IoScope() { thread_io_class = enclosing_; }
 
-IoScope::~IoScope() { innermost_scope = enclosing_; }
+UnpacedIo::UnpacedIo(UnpacedReason why) : enclosing_(std::exchange(thread_unpaced_reason, why.text())) {}
 
-bool IoScope::is_paced() {
-  const IoScope* const scope = innermost_scope;
-  return scope != nullptr && scope->class_ != IoClass::kUnpaced && scope->scheduler_ != nullptr &&
-         scope->scheduler_->is_pacing();
+UnpacedIo::~UnpacedIo() { thread_unpaced_reason = enclosing_; }
+
+std::string_view UnpacedIo::reason() { return thread_unpaced_reason; }
+
+bool IoPermit::is_needed(const IoScheduler* scheduler) {
+  return scheduler != nullptr && thread_unpaced_reason.empty() && !thread_holds_permit && scheduler->is_pacing();
 }
 
-IoPermit::IoPermit(std::int64_t wanted_bytes) : bytes_(wanted_bytes) {
-  if (!IoScope::is_paced()) return;
-  scheduler_ = innermost_scope->scheduler_;
-  request_ = scheduler_->acquire(innermost_scope->class_, wanted_bytes);
+bool IoPermit::is_held() { return thread_holds_permit; }
+
+IoPermit::IoPermit(IoScheduler* scheduler, std::int64_t wanted_bytes) : bytes_(wanted_bytes) {
+  if (!is_needed(scheduler)) return;
+  scheduler_ = scheduler;
+  request_ = scheduler_->acquire(thread_io_class, wanted_bytes);
+  thread_holds_permit = true;
   if (request_.bytes < wanted_bytes) bytes_ = request_.bytes / kIoPieceBytes * kIoPieceBytes;
 }
 
 IoPermit::~IoPermit() {
-  if (scheduler_ != nullptr) scheduler_->release(request_);
+  if (scheduler_ == nullptr) return;
+  thread_holds_permit = false;
+  scheduler_->release(request_);
 }
 
 }  // namespace braid::storage

@@ -5,14 +5,15 @@
 #include <condition_variable>
 #include <cstdint>
 #include <mutex>
+#include <string_view>
 
 #include "protocol/base/clock.h"
 #include "storage/env/io_admission.h"
 
 namespace braid::storage {
 
-/// Keeps the queue of one directory's disk short while durable writes are using it. Threads take part through an
-/// IoScope; files then take an IoPermit for each uncached read and for the write-back of each write. Thread-safe.
+/// Keeps the queue of one directory's disk short while durable writes are using it. The files of pace_file_system()
+/// take an IoPermit for each uncached read and for the write-back of each write, on every thread. Thread-safe.
 class IoScheduler {
  public:
   struct Statistics {
@@ -44,33 +45,61 @@ class IoScheduler {
   std::chrono::nanoseconds waited_{0};
 };
 
-/// Sets the scheduler and the class of the calling thread's I/O while it exists. Without a scope, I/O is not paced.
+/// Why some I/O is not paced. An empty reason does not compile.
+class UnpacedReason {
+ public:
+  // NOLINTNEXTLINE(google-explicit-constructor): the reason is written as a literal
+  consteval UnpacedReason(const char* words) : text_(words) {
+    if (text_.empty()) unpaced_io_needs_a_reason();
+  }
+  constexpr std::string_view text() const { return text_; }
+
+ private:
+  static void unpaced_io_needs_a_reason() {}
+
+  std::string_view text_;
+};
+
+/// Sets the class of the calling thread's I/O while it exists. Without a scope, the class is kBackground.
 class IoScope {
  public:
-  /// The scheduler may be null, and must otherwise outlive this object.
-  IoScope(IoScheduler* scheduler, IoClass io_class);
-  /// Keeps the scheduler of the enclosing scope.
   explicit IoScope(IoClass io_class);
   ~IoScope();
   IoScope(const IoScope&) = delete;
   IoScope& operator=(const IoScope&) = delete;
 
-  /// Whether the calling thread needs permits at the moment.
-  static bool is_paced();
-
  private:
-  friend class IoPermit;
-
-  const IoScope* const enclosing_;
-  IoScheduler* const scheduler_;
-  const IoClass class_;
+  const IoClass enclosing_;
 };
 
-/// The right to have bytes() in flight. A thread holds at most one.
+/// Exempts the calling thread's I/O from pacing while it exists, whatever its class. The exceptions are listed in
+/// docs/internals/decisions/disk_scheduling.md.
+class UnpacedIo {
+ public:
+  static constexpr const char* kWriteBackFollows = "the write only fills the page cache, and its write-back is paced";
+
+  explicit UnpacedIo(UnpacedReason why);
+  ~UnpacedIo();
+  UnpacedIo(const UnpacedIo&) = delete;
+  UnpacedIo& operator=(const UnpacedIo&) = delete;
+
+  /// The reason for the calling thread's innermost exception. Empty if it has none.
+  static std::string_view reason();
+
+ private:
+  const std::string_view enclosing_;
+};
+
+/// The right to have bytes() in flight. It covers all that its thread does meanwhile, so a thread holds at most one.
 class IoPermit {
  public:
-  /// Waits for at most kIoWaitMax, and not at all if the thread is not paced.
-  explicit IoPermit(std::int64_t wanted_bytes);
+  /// Whether the calling thread's I/O has to wait for this scheduler, which may be null, at the moment.
+  static bool is_needed(const IoScheduler* scheduler);
+  /// Whether a scheduler has admitted the calling thread.
+  static bool is_held();
+
+  /// Waits for at most kIoWaitMax, and only if is_needed(). The scheduler must outlive this object.
+  IoPermit(IoScheduler* scheduler, std::int64_t wanted_bytes);
   ~IoPermit();
   IoPermit(const IoPermit&) = delete;
   IoPermit& operator=(const IoPermit&) = delete;

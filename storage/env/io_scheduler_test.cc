@@ -4,8 +4,10 @@
 #include <array>
 #include <thread>
 #include <vector>
+#include "storage/env/aligned_buffer.h"
 #include "storage/env/disk_activity.h"
 #include "storage/env/mapped_file.h"
+#include "storage/env/paced_file_system.h"
 #include "storage/env/passing_file_system.h"
 #include "storage/env/posix_file_system.h"
 #include "storage/env/posix_paced_reads.h"
@@ -34,30 +36,67 @@ class RecordingFile final : public PassingFile {
 
   std::vector<FileRange> written_back;
   Result<void> outcome = protocol::ok();
+  std::vector<FileRange> permitted;  // the reads and writes that held a permit
+
+ private:
+  Result<std::size_t> read_some(std::uint64_t at, MutableBytes into) override {
+    if (IoPermit::is_held()) permitted.push_back({at, into.size()});
+    return PassingFile::read_some(at, into);
+  }
+  Result<std::size_t> write_some(std::uint64_t at, std::span<const ByteView> pieces) override {
+    if (IoPermit::is_held()) permitted.push_back({at, pieces.front().size()});
+    return PassingFile::write_some(at, pieces);
+  }
 };
 
 class PacedIo : public testing::Test, public protocol::Clock {
  protected:
-  void SetUp() override { scheduler_.note_durable_write(now_); }
+  void SetUp() override { scheduler_->note_durable_write(now_); }
   protocol::Instant now() const override { return now_; }
   protocol::WallTime wall_now() const override { return {}; }
 
   protocol::Instant now_;
-  IoScheduler scheduler_{*this};
+  const std::shared_ptr<IoScheduler> scheduler_ = std::make_shared<IoScheduler>(*this);
+  const std::unique_ptr<FileSystem> files_ = pace_file_system(std::make_unique<MemoryFileSystem>(), scheduler_);
 };
 
 TEST_F(PacedIo, WritesAreSentToTheDiskInPiecesOnlyBesideDurableWrites) {
-  MemoryFileSystem files;
-  RecordingFile file(files.open("a", {.mode = OpenMode::kCreate}).value());
+  RecordingFile file(files_->open("a", {.mode = OpenMode::kCreate}).value());
   const protocol::Bytes bytes(600 << 10);
-  EXPECT_TRUE(file.write(0, bytes).has_value()) << "without a scope";
-  const IoScope scope(&scheduler_, IoClass::kBackground);
-  EXPECT_TRUE(file.write(1024, bytes).has_value());
+  std::thread([&] { EXPECT_TRUE(file.write(1024, bytes).has_value()); }).join();  // it has never asked for pacing
   EXPECT_EQ(in_kib(file.written_back), (Kib{{1, 256}, {257, 256}, {513, 88}}));
   file.outcome = file_error(EIO);
   EXPECT_EQ(file.write(0, bytes).error(), file_error(EIO));
   now_ += std::chrono::seconds(3);
   EXPECT_TRUE(file.write(0, bytes).has_value());
+}
+
+TEST_F(PacedIo, AnExceptionCoversOnlyItsThreadAndItsLifetime) {
+  const auto file = files_->open("a", {.mode = OpenMode::kCreate}).value();
+  {
+    const UnpacedIo unpaced("the lane waits");
+    const IoScope scope(IoClass::kHigh);
+    EXPECT_FALSE(file->is_paced());
+    EXPECT_EQ(UnpacedIo::reason(), "the lane waits");
+    std::thread([&] { EXPECT_TRUE(file->is_paced()); }).join();
+  }
+  EXPECT_TRUE(file->is_paced());
+}
+
+TEST_F(PacedIo, EachDirectoryPacesItsOwnFiles) {
+  const auto idle = pace_file_system(std::make_unique<MemoryFileSystem>(), std::make_shared<IoScheduler>(*this));
+  EXPECT_FALSE(idle->open("a", {.mode = OpenMode::kCreate}).value()->is_paced());
+  EXPECT_TRUE(files_->open("a", {.mode = OpenMode::kCreate}).value()->is_paced());
+}
+
+TEST_F(PacedIo, DirectWritesAndReadsTakePermits) {
+  RecordingFile file(files_->open("a", {.mode = OpenMode::kCreate, .direct = true}).value());
+  ASSERT_TRUE(file.direct());
+  AlignedBuffer buffer = AlignedBuffer::allocate(600 << 10).value();
+  std::ranges::fill(buffer.bytes(), std::byte{7});
+  ASSERT_TRUE(file.write(0, ByteView(buffer.bytes())).has_value());
+  EXPECT_EQ(file.read(0, buffer.bytes()).value(), buffer.size());
+  EXPECT_EQ(in_kib(file.permitted), (Kib{{0, 600}, {0, 256}, {256, 256}, {512, 88}}));
 }
 
 TEST_F(PacedIo, ReadsSpanShortGapsAndAreSplitIntoPieces) {
@@ -68,15 +107,15 @@ TEST_F(PacedIo, ReadsSpanShortGapsAndAreSplitIntoPieces) {
 
 TEST_F(PacedIo, ConcurrentColdReadsLoadExactlyTheirPages) {
   const TemporaryDirectory directory;
-  const auto files = *open_posix_file_system(directory.path());
+  const auto files = pace_file_system(*open_posix_file_system(directory.path()), scheduler_);
   const auto file = *files->open("a", {.mode = OpenMode::kCreate});
   constexpr std::uint64_t kMib = 1 << 20;
   ASSERT_TRUE(file->write(0, protocol::Bytes(4 * kMib, std::byte{7})).has_value());
   const auto uncached = [&] { return in_kib(find_uncached(*file, std::array{FileRange{0, 4 * kMib}})); };
   EXPECT_EQ(uncached(), Kib{});
   if (!evict_pages(*file, 0) || uncached().empty()) GTEST_SKIP() << "the temporary directory is in memory";
+  file->read_ahead(0, 4 * kMib);  // is dropped
   const auto read_half = [&](std::uint64_t at) {
-    const IoScope scope(&scheduler_, IoClass::kForeground);
     protocol::Bytes bytes(kMib / 2);
     EXPECT_EQ(file->read(at, bytes).value(), bytes.size());
     EXPECT_EQ(std::ranges::count(bytes, std::byte{7}), std::ssize(bytes));

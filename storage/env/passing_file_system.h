@@ -15,7 +15,9 @@ namespace braid::storage {
 /// A file that passes everything on to another: what does one thing otherwise is derived from it. Contract: File.
 class PassingFile : public File {
  public:
-  explicit PassingFile(std::unique_ptr<File> below) : File(below->direct()), below_(std::move(below)) {}
+  explicit PassingFile(std::unique_ptr<File> below) : File(below->direct()), below_(std::move(below)) {
+    File::set_scheduler(below_->scheduler());
+  }
 
   Result<void> sync() override { return below_->sync(); }
   Result<void> write_back(FileRange range) override { return below_->write_back(range); }
@@ -29,6 +31,10 @@ class PassingFile : public File {
   void read_ahead(std::uint64_t at, std::uint64_t bytes) override { below_->read_ahead(at, bytes); }
   void prefetch(std::span<const FileRange> ranges) override { below_->prefetch(ranges); }
   int descriptor() const override { return below_->descriptor(); }
+  void set_scheduler(const std::shared_ptr<IoScheduler>& io_scheduler) final {
+    File::set_scheduler(io_scheduler);
+    below_->set_scheduler(io_scheduler);
+  }
 
  protected:
   Result<std::size_t> read_some(std::uint64_t at, MutableBytes into) override { return below_->read(at, into); }
@@ -59,6 +65,7 @@ class PassingFileSystem : public FileSystem {
   Result<std::vector<DirectoryEntry>> list(std::string_view directory) override { return below_.list(directory); }
   Result<void> sync_directory(std::string_view directory) override { return below_.sync_directory(directory); }
   SyncFailures sync_failures() const override { return below_.sync_failures(); }
+  IoScheduler* scheduler() const override { return below_.scheduler(); }
   Result<std::unique_ptr<FileLock>> lock(std::string_view path) override { return below_.lock(path); }
   Result<DiskSpace> space() override { return below_.space(); }
 

@@ -12,7 +12,6 @@
 #include <utility>
 
 #include "protocol/base/check.h"
-#include "storage/env/io_scheduler.h"
 #include "storage/env/posix_paced_reads.h"
 #include "storage/env/read_progress.h"
 #include "storage/limits.h"
@@ -56,8 +55,7 @@ PosixFile::~PosixFile() {
 }
 
 Result<std::size_t> PosixFile::read_some(std::uint64_t at, MutableBytes into) {
-  if (!direct() && IoScope::is_paced())
-    load_paced(*this, std::array{FileRange{at, std::min(into.size(), kPreadBytesMax)}});
+  if (!direct() && is_paced()) load_paced(*this, std::array{FileRange{at, std::min(into.size(), kPreadBytesMax)}});
   return count(
       ::pread(descriptor_.number(), into.data(), std::min(into.size(), kPreadBytesMax), static_cast<off_t>(at)));
 }
@@ -130,7 +128,7 @@ std::uint64_t PosixFile::skip_hole(std::uint64_t at) {
 }
 
 void PosixFile::prefetch(std::span<const FileRange> ranges) {
-  if (IoScope::is_paced()) return load_paced(*this, ranges);
+  if (is_paced()) return load_paced(*this, ranges);
   if (ranges.empty() || are_cached(descriptor_.number(), {ranges.back().at, ranges[ranges.size() / 2].at})) return;
   for (const FileRange& range : ranges) {  // if the hint is refused, the reads are only slower
     ReadProgress::step();
@@ -142,7 +140,7 @@ void PosixFile::prefetch(std::span<const FileRange> ranges) {
 void PosixFile::read_ahead(std::uint64_t at, std::uint64_t bytes) {
   if (bytes == 0 || are_cached(descriptor_.number(), {at, at + bytes / 3, at + bytes / 2, at + bytes - 1})) return;
   is_fetched_.store(true);
-  fetcher_->fetch(descriptor_.number(), at, bytes);
+  fetcher_->fetch(descriptor_.number(), scheduler().get(), at, bytes);
 }
 
 }  // namespace braid::storage

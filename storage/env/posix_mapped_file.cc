@@ -13,7 +13,6 @@
 #include <cerrno>
 #include <utility>
 
-#include "storage/env/io_scheduler.h"
 #include "storage/env/mapped_file.h"
 #include "storage/env/mapping_limits.h"
 #include "storage/env/mapping_registry.h"
@@ -187,7 +186,7 @@ protocol::RecycledVector<ByteView> MappedFile::find_missing(std::span<const Byte
 }
 
 void MappedFile::prefetch(std::span<const ByteView> parts) const {
-  if (IoScope::is_paced()) {
+  if (file_->is_paced()) {
     protocol::RecycledVector<FileRange> ranges;
     ranges.reserve(parts.size());
     for (const ByteView part : parts) ranges.push_back({position_of(part), part.size()});

@@ -89,7 +89,7 @@ void load_paced(const File& file, std::span<const FileRange> ranges) {
   const std::vector<FileRange> operations = plan_paced_load(file, ranges);
   std::int64_t wanted_bytes = total_cost(operations);
   for (auto next = operations.begin(); next != operations.end();) {
-    const IoPermit permit(wanted_bytes);
+    const IoPermit permit(file.scheduler().get(), wanted_bytes);
     const auto first = next;
     for (std::int64_t left = permit.bytes(); next != operations.end() && cost_of(*next) <= left; ++next) {
       start_reading(file.descriptor(), *next);

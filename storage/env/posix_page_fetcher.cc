@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "storage/env/descriptor.h"
+#include "storage/env/io_scheduler.h"
 #include "storage/limits.h"
 
 namespace braid::storage {
@@ -43,7 +44,7 @@ PosixPageFetcher::~PosixPageFetcher() {
   if (thread_.joinable()) thread_.join();
 }
 
-void PosixPageFetcher::fetch(int descriptor, std::uint64_t at, std::uint64_t bytes) {
+void PosixPageFetcher::fetch(int descriptor, const IoScheduler* scheduler, std::uint64_t at, std::uint64_t bytes) {
   {
     const std::lock_guard lock(mutex_);
     if (!has_thread()) return;
@@ -51,7 +52,7 @@ void PosixPageFetcher::fetch(int descriptor, std::uint64_t at, std::uint64_t byt
       parts_.back().end += bytes;
     } else {
       if (parts_.size() == kFetchPartsMax) parts_.pop_front();
-      parts_.push_back({descriptor, at, at + bytes});
+      parts_.push_back({descriptor, scheduler, at, at + bytes});
     }
   }
   changed_.notify_all();
@@ -81,6 +82,10 @@ void PosixPageFetcher::run() {
     changed_.wait(lock, [this] { return stopping_ || !parts_.empty(); });
     if (stopping_) return;
     Part& part = parts_.front();
+    if (IoPermit::is_needed(part.scheduler)) {  // the reader now loads its own pages
+      parts_.pop_front();
+      continue;
+    }
     Part piece = part;
     piece.end = std::min(part.end, part.begin + kFetchPieceBytes);
     part.begin = piece.end;

@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "storage/env/descriptor.h"
+#include "storage/env/io_class.h"
 
 namespace braid::storage {
 
@@ -24,14 +25,16 @@ class PosixPageFetcher {
   PosixPageFetcher& operator=(const PosixPageFetcher&) = delete;
 
   /// The descriptor stays open until forget(). With kFetchPartsMax waiting the oldest is given up: whoever wanted it is
-  /// most likely past it.
-  void fetch(int descriptor, std::uint64_t at, std::uint64_t bytes);
+  /// most likely past it. What is left of a part is dropped once the scheduler, which may be null and must otherwise
+  /// live as long, paces.
+  void fetch(int descriptor, const IoScheduler* scheduler, std::uint64_t at, std::uint64_t bytes);
   /// Afterwards nothing is read from it any more: waits for a piece of kFetchPieceBytes at most.
   void forget(int descriptor);
 
  private:
   struct Part {
     int descriptor = -1;
+    const IoScheduler* scheduler = nullptr;
     std::uint64_t begin = 0;
     std::uint64_t end = 0;
   };

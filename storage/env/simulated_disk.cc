@@ -171,7 +171,7 @@ class SimulatedFile final : public PassingFile {
   }
   void read_ahead(std::uint64_t at, std::uint64_t bytes) override { queue_->wait_until(fetch({at, bytes})); }
   void prefetch(std::span<const FileRange> ranges) override {
-    if (IoScope::is_paced()) return fetch_paced(ranges);
+    if (is_paced()) return fetch_paced(ranges);
     protocol::Instant end;
     for (const FileRange& range : ranges) end = std::max(end, fetch(range));
     queue_->wait_until(end);
@@ -193,14 +193,13 @@ class SimulatedFile final : public PassingFile {
   /// The permit must last until the simulated read is complete, and not only the real one.
   void fetch_paced(std::span<const FileRange> ranges) {
     for (const FileRange& operation : plan_paced_load(real_, ranges)) {
-      const IoPermit permit(static_cast<std::int64_t>(operation.bytes));
-      const IoScope permitted(IoClass::kUnpaced);
+      const IoPermit permit(scheduler().get(), static_cast<std::int64_t>(operation.bytes));
       queue_->wait_until(fetch(operation));
     }
   }
 
   Result<std::size_t> read_some(std::uint64_t at, MutableBytes into) override {
-    if (!direct() && IoScope::is_paced()) fetch_paced(std::array{FileRange{at, into.size()}});
+    if (!direct() && is_paced()) fetch_paced(std::array{FileRange{at, into.size()}});
     const protocol::Instant began = queue_->now();
     const std::uint64_t before = thread_disk_read_bytes();
     const Result<std::size_t> count = PassingFile::read_some(at, into);

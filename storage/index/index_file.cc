@@ -66,8 +66,8 @@ void IndexFileWriter::add(std::int32_t key_hash, std::int64_t position, std::int
   entry.encode(MutableBytes(buffered_).last(kIndexFileEntryBytes));
 }
 
-Result<void> IndexFileWriter::write_entries() {
-  if (buffered_.empty()) return protocol::ok();
+Result<void> IndexFileWriter::write_entries(std::size_t bytes_min) {
+  if (buffered_.size() < bytes_min) return protocol::ok();
   TRY_DO(file_->write(geometry_.entry_position(header_.next_entry) - buffered_.size(), buffered_));
   buffered_.clear();
   return protocol::ok();

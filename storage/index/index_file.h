@@ -23,8 +23,9 @@ class IndexFileWriter {
   std::int32_t next_entry() const { return header_.next_entry; }
   /// Buffers an entry. The file must not be full.
   void add(std::int32_t key_hash, std::int64_t position, std::int64_t timestamp);
-  /// Empties the buffer. Look-ups do not see the entries yet.
-  Result<void> write_entries();
+  /// Empties the buffer if it holds at least `bytes_min`, because each paced write costs a disk operation.
+  /// Look-ups do not see the entries yet.
+  Result<void> write_entries(std::size_t bytes_min = 1);
   /// Makes all entries durable and visible. A slot reaches the disk only after its entry, so chains stay intact for
   /// concurrent readers and after a power loss.
   Result<void> sync();

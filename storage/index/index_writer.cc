@@ -8,6 +8,7 @@
 #include "protocol/base/check.h"
 #include "storage/consumequeue/tag_hash.h"
 #include "storage/env/file_syncs.h"
+#include "storage/env/io_admission.h"
 #include "storage/errors.h"
 #include "storage/index/limits.h"
 #include "storage/index/record_tag.h"
@@ -68,13 +69,13 @@ Result<void> IndexWriter::add_keys(const IndexedId& id) {
   return protocol::ok();
 }
 
-/// Afterwards the active file has space, and an empty buffer.
+/// Afterwards the active file has space, and less than a piece in its buffer.
 Result<void> IndexWriter::prepare_index_file() {
   const bool is_closed = infos_.empty() || is_last_file_closed();
   if (!active_ && !is_closed) {
     TRY(active_, IndexFileWriter::open(files_, index_file_path(infos_.back().created_ms), geometry_));
   }
-  if (!is_closed && active_->next_entry() < geometry_.entries) return active_->write_entries();
+  if (!is_closed && active_->next_entry() < geometry_.entries) return active_->write_entries(kIoPieceBytes);
   if (active_) {
     TRY_DO(active_->sync());
   }

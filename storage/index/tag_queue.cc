@@ -5,6 +5,8 @@
 #include "protocol/base/crc32c.h"
 #include "protocol/wire/reader.h"
 #include "protocol/wire/writer.h"
+#include "storage/env/aligned_buffer.h"
+#include "storage/env/io_scheduler.h"
 #include "storage/errors.h"
 #include "storage/index/limits.h"
 #include "storage/index/record_tag.h"
@@ -75,6 +77,8 @@ Result<void> write_tag_entries(FileSystem& files, TagQueue& queue, std::span<con
     out.u32(tag_entry_crc(queue, queue.entry_count++, encoded));
   }
   TRY(const auto file, files.open(queue.path(queue.file_ends.size() - 1), {.mode = OpenMode::kCreate}));
+  if (bytes.size() >= kDirectAlignmentBytes) return file->write(position, bytes);
+  const UnpacedIo unpaced("small appends share a page, which the next index checkpoint writes under a permit");
   return file->write(position, bytes);
 }
 

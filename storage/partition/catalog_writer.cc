@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "storage/env/file_syncs.h"
+#include "storage/env/io_scheduler.h"
 #include "storage/partition/limits.h"
 #include "storage/partition/partition_directory.h"
 
@@ -141,6 +142,7 @@ std::size_t CatalogWriter::changed_count() const {
 }
 
 Result<void> CatalogWriter::checkpoint() {
+  const UnpacedIo unpaced("a checkpoint holds the catalog's mutex, which the log's writer needs");
   const std::lock_guard commit_lock(commit_mutex_);
   if (applying_) return file_error(ENOSPC);
   std::unique_lock lock(mutex_);

@@ -4,7 +4,15 @@
 
 #include <algorithm>
 
+#include "storage/env/io_scheduler.h"
+
 namespace braid::storage {
+namespace {
+
+constexpr UnpacedReason kIoPoolReason =
+    "the pool writes and fsyncs the partitions' logs, and their writer waits for it";
+
+}  // namespace
 
 struct IoPool::Loop {
   const Task& task;
@@ -29,6 +37,7 @@ IoPool::~IoPool() {
 
 Result<void> IoPool::run(std::size_t count, const Task& task, std::size_t threads_max) {
   if (count == 0) return protocol::ok();
+  const UnpacedIo unpaced(kIoPoolReason);
   Loop loop{.task = task, .count = count};
   const std::size_t others = std::min({count - 1, threads_max, threads_.size()});
   std::unique_lock lock(mutex_);
@@ -55,6 +64,7 @@ void IoPool::take_part(Loop& loop, std::unique_lock<std::mutex>& lock) {
 
 void IoPool::work() {
   static_cast<void>(::pthread_setname_np(::pthread_self(), "braid-io"));  // the name is only for `top -H`
+  const UnpacedIo unpaced(kIoPoolReason);
   std::unique_lock lock(mutex_);
   while (true) {
     wanted_.wait(lock, [this] { return stopping_ || !requests_.empty(); });

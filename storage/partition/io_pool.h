@@ -12,7 +12,7 @@
 
 namespace braid::storage {
 
-/// A parallel loop for calls that wait for the disk. Several threads may run loops at once.
+/// A parallel loop for the writes and fsyncs of the logs, which are not paced. Several threads may run loops at once.
 class IoPool {
  public:
   using Task = std::function<Result<void>(std::size_t index)>;

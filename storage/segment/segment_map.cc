@@ -55,8 +55,10 @@ std::optional<SegmentRead> Segment::read_mapped(const ReadRequest& request, Mapp
   const auto file_bytes = static_cast<std::size_t>(state.bytes);
   const auto begin = static_cast<std::size_t>(first.position);
   const std::size_t bytes_max = std::min(file_bytes - begin, std::max(first_bytes, request.bytes_max));
-  const auto file = mappings.find(*opened, ReadPattern::kSequential, begin + bytes_max,
-                                  file_bytes + file_bytes / kSegmentBytesPerGrowthByte);
+  // A fault on a page that was evicted after its paced load must not start the kernel's read-ahead.
+  const ReadPattern pattern = (*opened)->is_paced() ? ReadPattern::kScattered : ReadPattern::kSequential;
+  const auto file =
+      mappings.find(*opened, pattern, begin + bytes_max, file_bytes + file_bytes / kSegmentBytesPerGrowthByte);
   if (file == nullptr) return std::nullopt;
   const ByteView range = file->bytes().subspan(begin, bytes_max);
   const std::size_t trusted_bytes = verified_bytes(*file, truncations, range);

@@ -4,7 +4,7 @@
 #include <iterator>
 
 #include "protocol/records/record_batch.h"
-#include "storage/env/io_scheduler.h"
+#include "storage/env/io_admission.h"
 #include "storage/env/mapping_limits.h"
 #include "storage/errors.h"
 #include "storage/segment/limits.h"
@@ -36,7 +36,7 @@ bool Segment::follows(const SegmentInfo& state, Offset previous_end, const Batch
 
 // Rounding up makes a sequential reader load whole pieces, including the header at which its next read begins.
 void Segment::read_ahead_if_paced(File& file, const SegmentInfo& state, std::int64_t position, std::size_t bytes) {
-  if (!IoScope::is_paced()) return;
+  if (!file.is_paced()) return;
   std::int64_t end = position + static_cast<std::int64_t>(bytes + kSegmentSeekWindowBytes);
   if (bytes >= kMappedReadBytesMin) end += kIoPieceBytes - end % kIoPieceBytes;
   file.prefetch(std::array{FileRange{static_cast<std::uint64_t>(position),

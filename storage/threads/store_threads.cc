@@ -83,6 +83,7 @@ StoreThreads::GroupCounts StoreThreads::group_counts() const {
 
 void StoreThreads::write() {
   name_this_thread("braid-writer");
+  const UnpacedIo unpaced("producers wait for the log's writer");
   while (true) {
     writer_bell_.look();
     const bool last = stopping_.load();
@@ -148,6 +149,7 @@ void StoreThreads::allocate() {
 
 void StoreThreads::sync() {
   name_this_thread("braid-sync");
+  const UnpacedIo unpaced("the log's writer waits for a background fsync that is running");
   while (true) {
     sync_bell_.look();
     if (stopping_.load()) return;
@@ -177,7 +179,7 @@ void StoreThreads::give(Runner& runner, std::unique_ptr<Chore> task) {
 
 bool StoreThreads::run_given(Runner& runner) {
   if (runner.hand.load() != Hand::kGiven) return false;
-  const IoScope scope(scheduler_, IoClass::kUnpaced);  // tasks that write a lot choose a class
+  const IoScope scope(IoClass::kHigh);  // producers will soon wait for this task, or for the next one on its thread
   runner.task->run();
   runner.hand.store(Hand::kDone);
   tell_lane();

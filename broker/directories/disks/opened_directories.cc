@@ -9,6 +9,7 @@
 #include "broker/metadata/metadata_topic.h"
 #include "broker/runtime/random_uuid.h"
 #include "storage/cleaner/retention/grace_period.h"
+#include "storage/env/paced_file_system.h"
 #include "storage/env/reporting_file_system.h"
 #include "storage/errors.h"
 #include "storage/layout/conversion.h"
@@ -101,9 +102,9 @@ Outcome<std::unique_ptr<DataDirectory>> open_data_directory(Volumes& volumes, co
   auto files = volumes.open(shard);
   if (files.has_error()) return Failure{explain_failed_opening(files.error(), files.error().message(), shard)};
   auto data = std::make_unique<DataDirectory>();
-  data->scheduler = std::make_unique<storage::IoScheduler>(clock);
+  data->scheduler = std::make_shared<storage::IoScheduler>(clock);
   data->activity = std::make_shared<storage::DiskActivity>(clock);
-  *files = apply_disk_simulation(std::move(*files), shard, clock);
+  *files = storage::pace_file_system(apply_disk_simulation(std::move(*files), shard, clock), data->scheduler);
   data->files = log_disk_errors(storage::track_disk_activity(std::move(*files), data->activity), shard, clock);
   storage::OpenReport report;
   storage::StoreOptions options = store_options(settings, clock);

@@ -10,6 +10,7 @@
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
 #include "protocol/records/record_batch.h"
+#include "storage/env/io_scheduler.h"
 #include "storage/errors.h"
 #include "storage/segment/segment_format.h"
 
@@ -124,7 +125,10 @@ asio::awaitable<Result<void>> DiscardedRecords::write_batches(ReplicaKey key, Of
     for (const protocol::ByteView batch : read->batches) bytes.insert(bytes.end(), batch.begin(), batch.end());
     if (bytes.size() > bytes_left_) co_return make_error_code(StorageErrc::disk_full);
     Result<void> written = protocol::ok();
-    const auto write = [&] { written = extend_side_file(*files_, saved.path, saved.bytes, bytes); };
+    const auto write = [&] {
+      const storage::IoScope scope(storage::IoClass::kForeground);  // the replica cannot catch up meanwhile
+      written = extend_side_file(*files_, saved.path, saved.bytes, bytes);
+    };
     co_await workers_.finish(lane_.loop(), write);
     if (written.has_error()) co_return written;
     bytes_left_ -= bytes.size();

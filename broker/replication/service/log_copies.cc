@@ -105,9 +105,8 @@ void LogCopies::report(LogLevel level, const Copy& copy, std::string_view messag
 
 asio::awaitable<protocol::Result<void>> LogCopies::on_worker(std::function<protocol::Result<void>()> job) {
   protocol::Result<void> result = protocol::ok();
-  storage::IoScheduler* const scheduler = registry_.stores().metadata_store().disk().scheduler();
   const auto run = [&] {
-    const storage::IoScope scope(scheduler, storage::IoClass::kForeground);
+    const storage::IoScope scope(storage::IoClass::kForeground);
     result = job();
   };
   co_await worker_jobs_.enter();

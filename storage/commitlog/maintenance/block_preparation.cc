@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "storage/env/aligned_buffer.h"
-#include "storage/env/io_scheduler.h"
 #include "storage/limits.h"
 
 namespace braid::storage {
@@ -97,10 +96,6 @@ Result<void> reuse_file(FileSystem& files, LogPosition pooled, const BlockPrepar
 
 Result<void> zero_blocks(FileSystem& files, const BlockPreparation& preparation) {
   TRY(const std::unique_ptr<File> file, open(files, preparation));
-  // The piece waits for its turn, but is not split: each write changes metadata, which one commit then has to sync.
-  const IoScope scope(IoClass::kHigh);
-  const IoPermit permit(preparation.end.value - preparation.begin.value);
-  const IoScope permitted(IoClass::kUnpaced);
   return write_zeros(*file, preparation);
 }
 

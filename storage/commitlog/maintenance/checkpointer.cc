@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "storage/commitlog/state/checkpoint.h"
-#include "storage/env/io_scheduler.h"
 #include "storage/files/file_drops.h"
 #include "storage/limits.h"
 
@@ -28,7 +27,6 @@ std::unique_ptr<StoreChore> Checkpointer::next_chore(bool is_awaited) {
   auto chore =
       std::make_unique<FunctionChore>([&files = shard_.files, slot, is_awaited, bytes = std::exchange(pending_, {}),
                                        drops = shard_.state.drops()]() -> Result<void> {
-        const IoScope scope(IoClass::kHigh);
         // No replay finds the drops below this checkpoint. Freeing a full disk matters more than their deadlines.
         const Result<void> kept = drops.empty() ? protocol::ok() : store_file_drops(files, drops);
         if (!is_disk_full(kept)) TRY_DO(kept);

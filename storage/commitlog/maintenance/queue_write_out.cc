@@ -133,10 +133,9 @@ std::unique_ptr<StoreChore> QueueWriteOut::next_chore() {
   if (items.empty()) return nullptr;
   is_closed_ = is_closing_;
   const auto taken = std::make_shared<const std::vector<Item>>(std::move(items));
-  // Producers wait for a write-out that falls far behind.
-  const IoClass io_class = is_behind_ ? IoClass::kUnpaced : IoClass::kHigh;
-  auto chore = std::make_unique<FunctionChore>([this, taken, io_class] {
-    const IoScope scope(io_class);
+  auto chore = std::make_unique<FunctionChore>([this, taken, is_behind = is_behind_] {
+    if (!is_behind) return write(*taken);
+    const UnpacedIo unpaced("producers wait for ConsumeQueue writes that have fallen far behind");
     return write(*taken);
   });
   chore->then([this, taken](bool disk_full) { finish(*taken, disk_full); });

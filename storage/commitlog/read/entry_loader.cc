@@ -55,7 +55,7 @@ void EntryLoader::load(std::span<WantedEntry> entries) {
 
 void EntryLoader::load_from_one_file(Entries entries) {
   prefetch_if_sparse(entries);
-  const IoScope prefetched(IoClass::kUnpaced);
+  const UnpacedIo unpaced("a paced prefetch has just loaded these entries");
   while (!entries.empty()) {
     const Entries group = mergeable_prefix(entries);
     // After a failed read each entry is tried alone, so that a bad sector costs only the entries on it.
@@ -70,7 +70,8 @@ void EntryLoader::load_from_one_file(Entries entries) {
 void EntryLoader::prefetch_if_sparse(Entries entries) {
   std::int64_t bytes = 0;
   for (const WantedEntry& entry : entries) bytes += entry.extent.size_bytes;
-  if (spanned_bytes(entries) < 2 * bytes && !IoScope::is_paced()) return;
+  File* const file = file_at(position_of(entries.front()));
+  if (file == nullptr || (spanned_bytes(entries) < 2 * bytes && !file->is_paced())) return;
   protocol::RecycledVector<FileRange> ranges;
   for (Entries rest = entries; !rest.empty();) {
     const Entries group = mergeable_prefix(rest);
@@ -78,7 +79,7 @@ void EntryLoader::prefetch_if_sparse(Entries entries) {
                       static_cast<std::uint64_t>(spanned_bytes(group))});
     rest = rest.subspan(group.size());
   }
-  if (File* const file = file_at(position_of(entries.front()))) file->prefetch(ranges);
+  file->prefetch(ranges);
 }
 
 bool EntryLoader::load_merged(Entries entries) {

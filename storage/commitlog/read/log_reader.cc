@@ -9,7 +9,6 @@
 #include "storage/commitlog/format/commit_log_format.h"
 #include "storage/commitlog/read/limits.h"
 #include "storage/commitlog/read/mapped_loader.h"
-#include "storage/env/io_scheduler.h"
 #include "storage/env/resource_shortage.h"
 #include "storage/errors.h"
 #include "storage/limits.h"
@@ -66,7 +65,7 @@ ReadResults LogReader::read_many(std::span<const ReadPlan> plans, ReadBudget bud
   MappedLoader mapped({options_.geometry, options_.seed, tail_.begin()}, log_files_, plans.size());
   if (!std::ranges::all_of(plans, &ReadPlan::from_memory)) {
     if (budget.aligns_slices) align(selections);
-    if (!IoScope::is_paced()) fetch_ahead(selections);
+    fetch_ahead(selections);
     for (std::size_t i = 0; i < plans.size(); ++i)
       mapped.add(i, plans[i], *planned_of(plans[i]).identity, selections[i].from, selections[i].extents);
     mapped.load();
@@ -278,6 +277,8 @@ void LogReader::fetch_ahead(std::span<const Selection> selections) {
     }
   }
   if (bytes == 0) return;
+  const auto first = log_files_.open_to_read(log_file_path(options_.geometry.file_of(span.begin)));
+  if (first.has_value() && (*first)->is_paced()) return;
   Stretch next;
   {
     const std::lock_guard lock(ahead_mutex_);

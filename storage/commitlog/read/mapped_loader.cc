@@ -5,7 +5,6 @@
 
 #include "storage/commitlog/format/commit_log_format.h"
 #include "storage/commitlog/read/limits.h"
-#include "storage/env/io_scheduler.h"
 #include "storage/env/mapping_limits.h"
 
 namespace braid::storage {
@@ -82,13 +81,14 @@ ReadPattern MappedLoader::pattern_of(std::span<const Entry> entries) const {
   const bool is_dense = end - entries.front().extent.begin.value < 2 * bytes;
   const bool is_near_tail =
       log_.geometry.next_file(last.begin) > log_.tail_begin && end + kReadAheadMarginBytes > log_.tail_begin.value;
-  return is_dense && !is_near_tail && !IoScope::is_paced() ? ReadPattern::kSequential : ReadPattern::kScattered;
+  return is_dense && !is_near_tail ? ReadPattern::kSequential : ReadPattern::kScattered;
 }
 
 void MappedLoader::load_from_one_file(std::span<const Entry> entries) {
-  const ReadPattern pattern = pattern_of(entries);
   const auto file_bytes = static_cast<std::size_t>(log_.geometry.file_bytes);
   const auto opened = files_.open_to_read(log_file_path(log_.geometry.file_of(entries.front().extent.begin)));
+  const ReadPattern pattern =
+      opened.has_value() && (*opened)->is_paced() ? ReadPattern::kScattered : pattern_of(entries);
   const std::shared_ptr<MappedFile> file =
       opened.has_value() ? mappings_->find(*opened, pattern, file_bytes, file_bytes) : nullptr;
   if (file == nullptr) {
