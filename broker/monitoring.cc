@@ -91,6 +91,11 @@ std::vector<std::string_view> Monitoring::unready_reasons() const {
   return reasons;
 }
 
+bool Monitoring::is_disk_full() const {
+  const DiskState state = of_.parts.directories.disk_state();
+  return state == DiskState::kFull || state == DiskState::kUnwritable;
+}
+
 std::vector<std::string> Monitoring::listener_addresses() const { return bound_addresses_; }
 
 void Monitoring::gather(MetricsDetail detail, bool with_clients, Done done) {

@@ -89,10 +89,13 @@ struct Progress {
   bool waits_for_space = false;  // appended entries cannot be written until the disk has space again
 };
 
+/// A disk that fills up refuses these in order, because each leaves space for the later ones.
 enum class Purpose : std::uint8_t {
-  kProduce,    // may be refused when the disk is full
+  kProduce,    // records, which never use the reserve
   kReplicate,  // like kProduce, with half a write buffer more, which producers cannot take
-  kEssential,  // deletes, commits, markers: may use the blocks that are kept back for them
+  kCommit,     // what clients can repeat without end, such as offset commits: may use a quarter of the reserve
+  kUpkeep,     // rewrites of live state, and the rest of admitted work: may use all but the last blocks
+  kEssential,  // deletions, configuration changes, leader epochs and the end of transactions
 };
 
 struct ReadRequest {

@@ -61,6 +61,8 @@ HttpReply StatusPages::readiness(bool with_listeners) const {
   const auto reasons = source_.unready_reasons();
   std::string list;
   for (const std::string_view reason : reasons) list += (list.empty() ? "\"" : ",\"") + std::string(reason) + "\"";
+  // A single broker stays ready, or a load balancer would keep away the clients that can free space.
+  if (source_.is_disk_full()) list += R"(],"warnings":["the disk is full")";
   if (with_listeners) {
     list += "],\"listeners\":[";
     for (const std::string& address : source_.listener_addresses())

@@ -24,6 +24,7 @@ class StatusSource {
   virtual ~StatusSource() = default;
   /// Why the broker should get no requests now; empty: it is ready.
   virtual std::vector<std::string_view> unready_reasons() const = 0;
+  virtual bool is_disk_full() const = 0;
   /// The numeric HOST:PORT to which each Kafka listener is bound.
   virtual std::vector<std::string> listener_addresses() const = 0;
   /// Whether it makes sense to let it run on.

@@ -1,7 +1,10 @@
 #include "broker/metadata/applied_metadata.h"
 
 #include "broker/metadata/local_replicas.h"
+#include "broker/partition/hosted_store.h"
 #include "protocol/base/check.h"
+#include "protocol/messages/meta_topic.h"
+#include "storage/errors.h"
 
 namespace braid::broker {
 namespace {
@@ -21,6 +24,29 @@ std::vector<TopicChange> topic_changes(const MetadataImage& before, const Metada
     if (change.before != nullptr || change.after != nullptr) changes.push_back(std::move(change));
   }
   return changes;
+}
+
+/// How much of a full disk's reserve the decision may use. Fails with disk_full if its new partitions do not fit.
+Result<storage::Purpose> admit_decision(const MetadataDecision& decision, HostedStore& store) {
+  constexpr std::size_t kNewPartitionBytes = 256;  // its entry in the log or the catalog, and in a snapshot
+  storage::Purpose purpose = storage::Purpose::kUpkeep;
+  for (const MetadataRecord& record : decision) {
+    protocol::Reader in(record);
+    const MetadataType type{in.i16()};
+    const std::int16_t version = in.i16();
+    // Committing an upload lets the local records go.
+    if (type == MetadataType::kTopicRemoved || type == MetadataType::kConfig || type == MetadataType::kRemoteTopic ||
+        type == MetadataType::kRemoteStore)
+      purpose = storage::Purpose::kEssential;
+    if (type != MetadataType::kTopic) continue;
+    protocol::Arena arena;
+    protocol::MetaTopicData topic;
+    TRY_DO(protocol::decode(in, version, arena, topic));
+    if (!store.has_space_for(storage::Purpose::kCommit,
+                             static_cast<std::size_t>(topic.partition_count) * kNewPartitionBytes))
+      return make_error_code(storage::StorageErrc::disk_full);
+  }
+  return purpose;
 }
 
 }  // namespace
@@ -49,7 +75,8 @@ asio::awaitable<std::string> AppliedMetadata::open_replicas() {
 }
 
 Result<storage::LogPosition> AppliedMetadata::append(const MetadataDecision& decision) {
-  TRY(const auto end, partition_.append(frame_metadata(decision, MetadataExtent::kUpdate, std::nullopt)));
+  TRY(const storage::Purpose purpose, admit_decision(decision, registry_.stores().metadata_store()));
+  TRY(const auto end, partition_.append(frame_metadata(decision, MetadataExtent::kUpdate, std::nullopt), purpose));
   replay_decision(state_, decision);
   if (partition_.needs_compaction()) compact();
   publish(MetadataExtent::kUpdate);

@@ -67,7 +67,7 @@ Result<void> MetadataPartition::replay(StoredMetadata& stored) {
   return protocol::ok();
 }
 
-Result<LogPosition> MetadataPartition::append(Records records) {
+Result<LogPosition> MetadataPartition::append(Records records, storage::Purpose purpose) {
   std::vector<protocol::NewRecord> values;
   values.reserve(records.size());
   const protocol::WallTime now = lane_.clock().wall_now();
@@ -77,7 +77,7 @@ Result<LogPosition> MetadataPartition::append(Records records) {
     if (!record.key.empty()) values.back().key = protocol::as_bytes(record.key);
   }
   TRY(const protocol::Bytes batch, protocol::build_batch({}, values, compressor_, kMetadataBatchBytesMax));
-  TRY(const storage::Appended appended, store_.append_internal(*partition_, batch, now, storage::Purpose::kEssential));
+  TRY(const storage::Appended appended, store_.append_internal(*partition_, batch, now, purpose));
   bytes_since_compaction_ += std::ssize(batch);
   return appended.end_position;
 }
@@ -87,7 +87,7 @@ asio::awaitable<Result<void>> MetadataPartition::write(Records records) {
   const auto append_rest = [&]() -> boost::system::error_code {
     while (!records.empty()) {
       const Records batch = first_batch(records);
-      TRY(end, append(batch));
+      TRY(end, append(batch, storage::Purpose::kEssential));
       records = records.subspan(batch.size());
     }
     return {};
@@ -105,7 +105,7 @@ bool MetadataPartition::needs_compaction() const {
 
 bool MetadataPartition::has_space_to_compact() {
   // Twice, for the headers of batches and entries. What does not fit into one file is tried batch by batch.
-  const auto space = store_.reserve(static_cast<std::size_t>(2 * live_bytes()), storage::Purpose::kEssential);
+  const auto space = store_.reserve(static_cast<std::size_t>(2 * live_bytes()), storage::Purpose::kUpkeep);
   return space.has_value() || space.error() == make_error_code(StorageErrc::too_large);
 }
 
@@ -114,7 +114,7 @@ void MetadataPartition::compact(Records live) {
   bytes_since_compaction_ = 0;
   while (!live.empty()) {
     const Records batch = first_batch(live);
-    if (append(batch).has_error()) break;
+    if (append(batch, storage::Purpose::kUpkeep).has_error()) break;
     live = live.subspan(batch.size());
   }
   compacted_bytes_ = std::exchange(bytes_since_compaction_, 0);

@@ -23,7 +23,7 @@ class MetadataPartition {
   const Partition& partition() const { return *partition_; }
 
   /// Appends one batch. Fails like HostedStore::reserve().
-  protocol::Result<storage::LogPosition> append(Records records);
+  protocol::Result<storage::LogPosition> append(Records records, storage::Purpose purpose);
   /// Appends as many batches as needed and waits for the fsync. Fails with disk_full or failed.
   boost::asio::awaitable<protocol::Result<void>> write(Records records);
 

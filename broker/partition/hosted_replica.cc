@@ -112,16 +112,15 @@ storage::Batch HostedReplica::to_stored(protocol::ByteView bytes, storage::Leade
 HostedReplica::Change HostedReplica::append(const ReplicaBatch& batch, bool fsync) {
   if (!may_continue_at({batch.epoch, batch.base}) || !is_intact(batch))
     return make_error_code(protocol::Errc::malformed);
-  // As on the leader, offset commits and markers may use the space that is kept back on a full disk.
+  // A leader with space accepts commits without end, so a follower gives them only their part of the reserve.
   const std::string& topic = partition_.topic().name;
-  const bool is_essential = topic == "__consumer_offsets" || topic == "__transaction_state" ||
-                            topic == "__share_group_state" || topic == "__schedule_state" ||
-                            protocol::RecordBatch(batch.bytes).control();
+  const bool is_coordinated = topic == "__consumer_offsets" || topic == "__transaction_state" ||
+                              topic == "__share_group_state" || topic == "__schedule_state";
+  storage::Purpose purpose = is_coordinated ? storage::Purpose::kCommit : storage::Purpose::kReplicate;
+  if (protocol::RecordBatch(batch.bytes).control()) purpose = storage::Purpose::kEssential;
   storage::Batch stored = to_stored(batch.bytes, batch.epoch, fsync);
   stored.loan = batch.loan;
-  TRY(const storage::Appended appended,
-      partition_.store().append_replicated(partition_, batch.base, stored,
-                                           is_essential ? storage::Purpose::kEssential : storage::Purpose::kReplicate));
+  TRY(const storage::Appended appended, partition_.store().append_replicated(partition_, batch.base, stored, purpose));
   add_uncommitted(batch.bytes.size());
   return appended.end_position;
 }

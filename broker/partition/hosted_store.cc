@@ -99,7 +99,7 @@ Result<storage::Reservation> HostedStore::reserve(std::size_t bytes, storage::Pu
 }
 
 void HostedStore::note_refusal(const boost::system::error_code& error, std::size_t bytes, storage::Purpose purpose) {
-  if (purpose != storage::Purpose::kEssential && error == make_error_code(storage::StorageErrc::disk_full))
+  if (purpose < storage::Purpose::kCommit && error == make_error_code(storage::StorageErrc::disk_full))
     refused_bytes_ = std::max(refused_bytes_, bytes);
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <boost/asio/awaitable.hpp>
 #include <chrono>
 #include <cstddef>
@@ -16,6 +17,7 @@
 #include "broker/partition/partition.h"
 #include "broker/partition/producer_keeper.h"
 #include "broker/partition/store_set.h"
+#include "storage/errors.h"
 #include "storage/log_store.h"
 #include "storage/statistics/counted_histogram.h"
 
@@ -53,6 +55,12 @@ class HostedStore {
 
   /// Reserves space in the log. Fails with not_yet (retry later), disk_full, too_large or failed.
   protocol::Result<storage::Reservation> reserve(std::size_t bytes, storage::Purpose purpose);
+  /// False if a full disk would refuse such a write now.
+  bool has_space_for(storage::Purpose purpose, std::size_t bytes = 0) {
+    constexpr std::size_t kSmallWriteBytes = 4096;  // so that small writes are refused together
+    return disk_.failed() || log().reserve(std::max(bytes, kSmallWriteBytes), purpose).error() !=
+                                 make_error_code(storage::StorageErrc::disk_full);
+  }
   /// The size of the largest write of records that a full disk has refused since the last call.
   std::size_t take_refused_bytes() { return std::exchange(refused_bytes_, 0); }
   /// Reserves space for a batch that the broker built, and appends it. Fails like reserve(), or with not_leader.

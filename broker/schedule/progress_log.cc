@@ -55,7 +55,8 @@ void ScheduleProgressLog::execute(ScheduleCall& call) {
   }
   std::vector<CoordinatorRecord> records;
   records.push_back(progress_record(call.key, &*next));
-  append(std::move(records));
+  if (admits_commit(records)) return append(std::move(records));
+  call.error = protocol::ErrorCode::kCoordinatorNotAvailable;
 }
 
 // A coordinator stores progress only for topics that it knows, so its successor's metadata has them too.

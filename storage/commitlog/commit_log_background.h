@@ -55,6 +55,7 @@ class CommitLogBackground final : public BackgroundWork, private ConcurrentWork 
   std::int64_t resuming_bytes() const;
   Checkpointer& checkpoints() { return checkpoints_; }
   const Checkpointer& checkpoints() const { return checkpoints_; }
+  const BlockSupply& blocks() const { return blocks_; }
   SpaceReserve& space_reserve() { return space_reserve_; }
   QueueTags& queue_tags() { return tag_backfill_; }
   QueueFormats& queue_formats() { return queue_formats_; }

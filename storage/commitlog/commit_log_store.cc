@@ -86,7 +86,7 @@ LogFootprint CommitLogStore::footprint() const {
 }
 
 Result<Reservation> CommitLogStore::reserve(std::size_t bytes, Purpose purpose) {
-  if (purpose != Purpose::kEssential && background_.space_reserve().is_released() && !shard_.progress.failed())
+  if (background_.blocks().withholds_reserve(static_cast<std::int64_t>(bytes), purpose) && !shard_.progress.failed())
     return make_error_code(StorageErrc::disk_full);
   return shard_.appender.reserve(static_cast<std::int64_t>(bytes), purpose);
 }

@@ -191,7 +191,11 @@ Result<DiskSpace> PosixFileSystem::space() {
   struct statvfs status{};
   if (uninterrupted([&] { return ::fstatvfs(root_.number(), &status); }) < 0) return file_error(errno);
   const std::uint64_t block_bytes = status.f_frsize;
-  return DiskSpace{status.f_blocks * block_bytes, status.f_bavail * block_bytes, status.f_files, status.f_favail};
+  // A file system without a size, such as ramfs, reports no free blocks either. Only a failed write shows its limit.
+  constexpr std::uint64_t kUnlimitedBytes = INT64_MAX / 4;
+  const std::uint64_t total_bytes = status.f_blocks * block_bytes;
+  return DiskSpace{total_bytes, total_bytes == 0 ? kUnlimitedBytes : status.f_bavail * block_bytes, status.f_files,
+                   status.f_favail};
 }
 
 }  // namespace

@@ -151,8 +151,7 @@ Result<Reservation> PartitionStore::reserve(std::size_t bytes, Purpose purpose) 
   const Progress state = progress();
   if (state.failed) return make_error_code(StorageErrc::failed);
   if (bytes > static_cast<std::size_t>(file_bytes())) return make_error_code(StorageErrc::too_large);
-  if (state.waits_for_space || (purpose != Purpose::kEssential && space_reserve_.is_released()))
-    return make_error_code(StorageErrc::disk_full);
+  if (state.waits_for_space) return make_error_code(StorageErrc::disk_full);
   return budget_.reserve(bytes, purpose);
 }
 

@@ -114,8 +114,8 @@ class PartitionStore final : public LogStore, public BackgroundWork {
   IoPool pool_;
   Catalog catalog_;
   CatalogWriter catalog_writer_;
-  WriteBudget budget_;
   SpaceReserve space_reserve_;
+  WriteBudget budget_;
   WriteQueue queue_;
   PartitionWriter writer_;
   std::atomic<std::uint64_t> served_bytes_{0};  // from files

@@ -15,8 +15,8 @@ PartitionStore::PartitionStore(FileSystem& files, const PartitionOptions& option
       pool_(options.io_threads),
       catalog_(files_, options.catalog_slack_bytes),
       catalog_writer_(files_, catalog_, pool_, options.separate_syncs_max),
-      budget_(files_, options.buffer_bytes),
       space_reserve_(files_),
+      budget_(files_, space_reserve_, options.buffer_bytes),
       writer_({options_, pool_, queue_, budget_, space_reserve_, catalog_writer_}),
       recent_(options.recent_bytes) {}
 

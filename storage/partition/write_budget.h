@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <mutex>
 
+#include "storage/commitlog/maintenance/space_reserve.h"
 #include "storage/env/file_system.h"
 #include "storage/log_store.h"
 #include "storage/space/reservation.h"
@@ -16,8 +17,9 @@ namespace braid::storage {
 /// an estimate, and the writer must still expect a full disk. Thread-safe.
 class WriteBudget final : public Room {
  public:
-  WriteBudget(FileSystem& files, std::size_t buffer_bytes)
-      : files_(files), buffer_bytes_(static_cast<std::int64_t>(buffer_bytes)) {}
+  /// The references must outlive this object.
+  WriteBudget(FileSystem& files, const SpaceReserve& reserve, std::size_t buffer_bytes)
+      : files_(files), reserve_(reserve), buffer_bytes_(static_cast<std::int64_t>(buffer_bytes)) {}
 
   /// Fails with not_yet or, except for Purpose::kEssential, with disk_full.
   Result<Reservation> reserve(std::size_t bytes, Purpose purpose);
@@ -37,7 +39,10 @@ class WriteBudget final : public Room {
   void returned(std::size_t bytes) override;
 
  private:
+  bool fits(std::int64_t bytes, Purpose purpose) const;
+
   FileSystem& files_;
+  const SpaceReserve& reserve_;
   const std::int64_t buffer_bytes_;
   std::atomic<std::int64_t> headroom_bytes_{0};
   std::atomic<VolumeSizes> volume_{VolumeSizes()};
@@ -46,6 +51,7 @@ class WriteBudget final : public Room {
   std::int64_t pending_bytes_ = 0;     // reserved and not yet written
   std::int64_t free_bytes_ = 0;        // above the headroom, when last measured
   std::int64_t unmeasured_bytes_ = 0;  // an upper bound of what was used since
+  std::int64_t overdrawn_bytes_ = 0;   // written since a quarter of the headroom was gone
 };
 
 }  // namespace braid::storage

@@ -47,11 +47,11 @@ Result<LogPosition> RelocationCatalog::create() {
   return changes_.note(created.end_position);
 }
 
-Result<LogPosition> RelocationCatalog::append(const RelocationEntry& entry, bool starts_segment) {
+Result<LogPosition> RelocationCatalog::append(const RelocationEntry& entry, bool starts_segment, Purpose purpose) {
   TRY_DO(create());
   const protocol::WallTime now = clock_.wall_now();
   TRY(const Bytes bytes, encode_relocation_batch(entry, now));
-  TRY(Reservation reservation, inner_.reserve(inner_.entry_bytes(bytes.size()), Purpose::kEssential));
+  TRY(Reservation reservation, inner_.reserve(inner_.entry_bytes(bytes.size()), purpose));
   const auto epochs = inner_.view(*partition_).epochs;
   Batch batch;
   batch.bytes = bytes;
@@ -137,7 +137,8 @@ Result<LogPosition> RelocationCatalog::rewrite(PartitionId partition) {
     // Until the catalog has been trimmed, a restart finds the old entry, which a reset or removal must supersede.
     return LogPosition{0};
   }
-  return append(*tracked->entry);
+  // A rewrite can wait for space, but an entry whose reset has failed must not stay the last one.
+  return append(*tracked->entry, false, failed_resets_.contains(partition) ? Purpose::kEssential : Purpose::kUpkeep);
 }
 
 void RelocationCatalog::revoke_failed_resets() {

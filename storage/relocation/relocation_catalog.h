@@ -56,7 +56,8 @@ class RelocationCatalog {
   Result<void> restore(PartitionId partition, RelocationEntry recorded);
   /// Writes, fsyncs and runs the store's tasks until it is idle.
   Result<void> drain();
-  Result<LogPosition> append(const RelocationEntry& entry, bool starts_segment = false);
+  Result<LogPosition> append(const RelocationEntry& entry, bool starts_segment = false,
+                             Purpose purpose = Purpose::kEssential);
 
   LogStore& inner_;
   RelocationTable& table_;

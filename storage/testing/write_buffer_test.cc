@@ -42,7 +42,8 @@ TEST(WriteBuffer, ProducersLeaveAShareToReplicationInTheCommitLog) {
 
 TEST(WriteBuffer, ProducersLeaveAShareToReplicationInThePartitionLayout) {
   MemoryFileSystem files;
-  WriteBudget budget(files, kBufferBytes);
+  const SpaceReserve reserve(files);
+  WriteBudget budget(files, reserve, kBufferBytes);
   ASSERT_TRUE(budget.measure().has_value());
   expect_shares(budget);
 }

@@ -33,16 +33,15 @@ struct HealthAnswer {
   std::string listeners = {};  // of the broker that has answered, if it was asked for them
 };
 
-std::string listeners_in(const std::string& body) {
+std::string list_in(const std::string& body, const char* field) {
   boost::system::error_code malformed;
   const boost::json::value parsed = boost::json::parse(body, malformed);
-  const boost::json::value* const listeners =
-      parsed.is_object() ? parsed.get_object().if_contains("listeners") : nullptr;
-  std::vector<std::string_view> addresses;
-  if (listeners != nullptr && listeners->is_array())
-    for (const boost::json::value& each : listeners->get_array())
-      if (each.is_string()) addresses.emplace_back(each.get_string());
-  return join_list(addresses);
+  const boost::json::value* const list = parsed.is_object() ? parsed.get_object().if_contains(field) : nullptr;
+  std::vector<std::string_view> items;
+  if (list != nullptr && list->is_array())
+    for (const boost::json::value& each : list->get_array())
+      if (each.is_string()) items.emplace_back(each.get_string());
+  return join_list(items);
 }
 
 HealthAnswer ask_over_http(const Endpoint& server, bool with_listeners, std::chrono::milliseconds timeout) {
@@ -60,9 +59,9 @@ HealthAnswer ask_over_http(const Endpoint& server, bool with_listeners, std::chr
     return ask_over_http({server.name, "::1", server.port}, with_listeners, timeout);
   if (response.has_error())
     return {"no HTTP response from " + host_and_port(server.host, server.port) + ": " + response.error().message()};
-  return {
-      response->status == kHttpOk ? "" : "HTTP " + std::to_string(response->status) + ": " + excerpt(response->body),
-      listeners_in(response->body)};
+  return {response->status == kHttpOk ? list_in(response->body, "warnings")
+                                      : "HTTP " + std::to_string(response->status) + ": " + excerpt(response->body),
+          list_in(response->body, "listeners")};
 }
 
 /// Each server must return metadata, and advertise an address that leads to its own cluster.

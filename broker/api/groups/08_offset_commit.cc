@@ -110,7 +110,12 @@ void commit(Node& node, const GroupCoordinator::Access& access, const ReplyHead&
   if (asked.retention_time_ms >= 0) question.retention_ms = asked.retention_time_ms;
   question.knows_member_epochs = head.version >= kMemberEpochsFrom;
   GroupOutcome outcome;
-  results.set(access.log->machine().commit(question, node.groups.time(), outcome));
+  const std::vector<ErrorCode> errors = access.log->machine().commit(question, node.groups.time(), outcome);
+  if (!outcome.records.empty() && !access.log->admits_commit(outcome.records)) {  // only its records change offsets
+    results.set_all(ErrorCode::kCoordinatorNotAvailable);
+    return promise.complete(make_reply(head, results.finish()));
+  }
+  results.set(errors);
   access.log->write(std::move(outcome));
   PendingOperations& owner = node.lane.pending();
   PendingCommit& pending =

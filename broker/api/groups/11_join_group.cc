@@ -100,7 +100,14 @@ void ask(Node& node, GroupLog& log, const KeptRequest<JoinGroupRequest>& request
   question.member_id_required_first = request.head.version >= kMemberIdRequiredFrom;
   question.can_skip_assignment = request.head.version >= kSkipAssignmentFrom;
   GroupOutcome outcome;
-  log.machine().join(question, ticket, node.groups.time(), outcome);
+  if (log.admits_commit()) {
+    log.machine().join(question, ticket, node.groups.time(), outcome);
+  } else {
+    JoinAnswer refusal;
+    refusal.error = ErrorCode::kCoordinatorNotAvailable;
+    refusal.member_id = asked.member_id;
+    outcome.joins.emplace_back(ticket, std::move(refusal));
+  }
   log.write(std::move(outcome));
 }
 

@@ -54,6 +54,7 @@ ApiError validate(const Node& node, const Request& request) {
 }
 
 ConsumerHeartbeatResult apply(Node& node, GroupLog& log, const ConsumerHeartbeat& heartbeat) {
+  if (heartbeat.epoch == kJoinEpoch && !log.admits_commit()) return {ErrorCode::kCoordinatorNotAvailable};
   GroupOutcome outcome;
   ConsumerHeartbeatResult result =
       share_heartbeat(log.machine().groups(), node.groups.environment(), heartbeat, node.groups.time(), outcome);

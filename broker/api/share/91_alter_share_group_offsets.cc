@@ -49,6 +49,7 @@ boost::asio::awaitable<ErrorCode> alter(Node& node, std::string_view group_id, S
   const protocol::Instant deadline = node.groups.deadline();
   const GroupCoordinator::Access access = co_await node.groups.access(group_id, deadline);
   if (access.log == nullptr) co_return access.error;
+  if (!access.log->admits_commit()) co_return ErrorCode::kCoordinatorNotAvailable;
   GroupOutcome outcome;
   ShareGroup::find_or_create(access.log->machine().groups(), group_id, node.groups.environment(), node.groups.time(),
                              outcome);

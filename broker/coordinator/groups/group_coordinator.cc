@@ -134,6 +134,7 @@ asio::awaitable<void> GroupCoordinator::run_expiry() {
 
 /// After a failure, the next round starts again.
 asio::awaitable<void> GroupCoordinator::expire_offsets(GroupLog& log) {
+  if (log.skips_expiry_check(1 + settings_.offsets_retention_ms / expiry_interval_.count())) co_return;
   std::optional<std::string> after;
   ErrorCode error = ErrorCode::kNone;
   do {

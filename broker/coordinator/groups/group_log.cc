@@ -1,5 +1,7 @@
 #include "broker/coordinator/groups/group_log.h"
 
+#include <algorithm>
+
 #include "broker/config/excerpt.h"
 #include "broker/logging/log.h"
 
@@ -29,6 +31,16 @@ void GroupLog::tick() {
   GroupOutcome outcome;
   machine_.tick(time(), outcome);
   write(std::move(outcome));
+}
+
+bool GroupLog::skips_expiry_check(std::int64_t checks_max) {
+  if (disk_is_full() || !admits_commit()) {
+    expiry_checks_to_skip_ = std::min(expiry_checks_to_skip_ + 1, checks_max);
+    return true;
+  }
+  if (expiry_checks_to_skip_ == 0) return false;
+  --expiry_checks_to_skip_;
+  return true;
 }
 
 void GroupLog::topic_removed(std::string_view topic) {

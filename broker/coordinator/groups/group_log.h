@@ -34,6 +34,10 @@ class GroupLog final : public CoordinatorLog {
   /// Responds to all waiting members with `error`.
   void end_waiting(protocol::ErrorCode error);
 
+  /// Call it once for each check of offset expiry. No offset expires while commits are refused, nor for as many checks
+  /// afterwards, up to `checks_max`, because the groups could not renew their offsets in that time.
+  bool skips_expiry_check(std::int64_t checks_max);
+
   /// Deletes the topic's offsets, now or before the next request.
   void topic_removed(std::string_view topic);
 
@@ -70,6 +74,7 @@ class GroupLog final : public CoordinatorLog {
 
   GroupMachine machine_;
   std::vector<std::string> removed_topics_;  // their offsets are not deleted yet
+  std::int64_t expiry_checks_to_skip_ = 0;
   std::uint64_t last_ticket_ = 0;
   Answers<JoinAnswer> joins_;
   Answers<SyncAnswer> syncs_;

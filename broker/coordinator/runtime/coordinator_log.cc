@@ -60,6 +60,12 @@ std::optional<ErrorCode> CoordinatorLog::availability() const {
   return decision_waits() ? std::nullopt : std::optional(ErrorCode::kNone);
 }
 
+bool CoordinatorLog::admits_commit(std::span<const CoordinatorRecord> records) const {
+  std::size_t bytes = 0;
+  for (const CoordinatorRecord& record : records) bytes += record.size_bytes();
+  return !has_resigned() && partition_->store().has_space_for(storage::Purpose::kCommit, bytes);
+}
+
 asio::awaitable<ErrorCode> CoordinatorLog::available_by(protocol::Instant deadline) {
   while (!availability()) {
     const bool in_time = co_await lane().moved_by(deadline);
@@ -86,7 +92,7 @@ void CoordinatorLog::append(std::vector<CoordinatorRecord> records) {
 
 bool CoordinatorLog::try_append(std::span<const CoordinatorRecord> records,
                                 const protocol::BatchProperties& properties) {
-  if (!is_available() || !has_enough_replicas()) return false;
+  if (!is_available() || !has_enough_replicas() || !admits_commit(records)) return false;
   // The records that a transaction replaces cannot be rewritten while it is open, and stay live if it aborts.
   if (properties.transactional) keep_small();
   if (!records.empty() && append_batch(records, properties, storage::Purpose::kEssential).has_error()) return false;
@@ -104,7 +110,7 @@ void CoordinatorLog::marker_appended(const protocol::EndTxnMarker& marker) {
 /// Returns true if nothing is left to wait for.
 bool CoordinatorLog::append_waiting() {
   while (decision_waits()) {
-    const Result<std::size_t> count = append_some(waiting_, storage::Purpose::kEssential);
+    const Result<std::size_t> count = append_some(waiting_, decision_purpose());
     disk_full_ = count.has_error() && count.error() == make_error_code(storage::StorageErrc::disk_full);
     if (count.has_value()) {
       waiting_.erase(waiting_.begin(), waiting_.begin() + static_cast<std::ptrdiff_t>(*count));

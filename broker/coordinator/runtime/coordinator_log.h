@@ -9,6 +9,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/coordinator/runtime/coordinator_record.h"
@@ -82,6 +83,9 @@ class CoordinatorLog : public std::enable_shared_from_this<CoordinatorLog> {
   bool is_available() const { return availability() == protocol::ErrorCode::kNone; }
   /// Below min.insync.replicas nothing commits. Requests that only exist to write should be refused then.
   bool has_enough_replicas() const { return !has_resigned() && partition_->status().has_enough_replicas; }
+  /// False once a full disk has only the space left that deletions need. A request that clients can repeat without end
+  /// must get COORDINATOR_NOT_AVAILABLE then, before it changes any state. Pass its records if they are known.
+  bool admits_commit(std::span<const CoordinatorRecord> records = {}) const;
   /// Waits until availability() has a value. COORDINATOR_NOT_AVAILABLE at the deadline.
   boost::asio::awaitable<protocol::ErrorCode> available_by(protocol::Instant deadline);
 
@@ -124,6 +128,8 @@ class CoordinatorLog : public std::enable_shared_from_this<CoordinatorLog> {
   virtual std::int64_t slack_bytes() const;
   /// Whether other programs follow the topic, so that obsolete records are kept for a while.
   virtual bool keeps_history() const { return false; }
+  /// How much of a full disk's reserve a decision may use once it has been made.
+  virtual storage::Purpose decision_purpose() const { return storage::Purpose::kUpkeep; }
   /// The whole partition has been replayed, but its end may not be committed yet. May append.
   virtual void loaded() = 0;
   /// The decision that waited for space was appended. May append.
@@ -174,6 +180,7 @@ class CoordinatorLog : public std::enable_shared_from_this<CoordinatorLog> {
   std::int64_t written_bytes_ = 0;  // of all batches since the start of the load
   std::int64_t trimmed_bytes_ = 0;  // the part of that before the log start
   RecentHistory history_;
+  std::pair<const HostedStore*, std::int64_t> renewed_in_;  // the log file in which the last complete renewal began
 };
 
 }  // namespace braid::broker

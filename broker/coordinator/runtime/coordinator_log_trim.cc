@@ -32,10 +32,16 @@ boost::asio::awaitable<void> CoordinatorLog::renew() {
   if (!loaded_ || has_resigned()) co_return;
   expire_history();
   history_.renew(end_place());
+  HostedStore& store = partition_->store();
+  const decltype(renewed_in_) file(&store, store.log().progress().written.value / store.log().file_bytes());
+  // A second copy in the same file frees nothing, and would take the space that other work needs.
+  if (file == renewed_in_ && !store.has_space_for(storage::Purpose::kProduce)) co_return trim();
   while (!has_resigned() && !lane().failed()) {
     const std::vector<CoordinatorRecord> copies = oldest(kCoordinatorRewriteBytes);
-    if (copies.empty() || first_needed().bytes_before >= end_bytes || !has_enough_replicas()) co_return trim();
-    if (decision_waits() || append_some(copies, storage::Purpose::kEssential).has_error()) {
+    const bool is_complete = first_needed().bytes_before >= end_bytes;
+    if (is_complete) renewed_in_ = file;
+    if (copies.empty() || is_complete || !has_enough_replicas()) co_return trim();
+    if (decision_waits() || append_some(copies, storage::Purpose::kUpkeep).has_error()) {
       co_await lane().moved();
     } else {
       static_cast<void>(co_await committed());  // only to pace the loop, whose condition sees a failure

@@ -103,6 +103,10 @@ asio::awaitable<TransactionCoordinator::Outcome> TransactionCoordinator::decide(
       input.unused_id = *unused;
       continue;
     }
+    const bool ends_open =
+        decision.next && decision.next->is_prepared() && input.current != nullptr && input.current->is_active();
+    if (decision.next && !ends_open && !access.log->admits_commit())
+      co_return Outcome{ErrorCode::kCoordinatorNotAvailable};
     const Partition& log = access.log->partition();
     if (decision.is_rejection() && log.has_other_replicas()) {  // a successor may know a newer state
       const ErrorCode error = co_await access.log->confirm_leadership(id, until);

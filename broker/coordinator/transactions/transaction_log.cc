@@ -39,7 +39,7 @@ bool TransactionLog::write(std::string_view id, TransactionMetadata next) {
 }
 
 boost::asio::awaitable<ErrorCode> TransactionLog::confirm_leadership(std::string_view id, protocol::Instant deadline) {
-  if (!has_enough_replicas()) co_return ErrorCode::kCoordinatorNotAvailable;
+  if (!has_enough_replicas() || !admits_commit()) co_return ErrorCode::kCoordinatorNotAvailable;
   std::vector<CoordinatorRecord> records;
   records.push_back(transaction_record(id, find(id)));
   append(std::move(records));
@@ -153,6 +153,7 @@ bool TransactionLog::expire_ids() {
     if (tombstones.size() == kTransactionsPerTickMax) break;
   }
   const bool is_done = tombstones.size() < kTransactionsPerTickMax;
+  if (!admits_commit(tombstones)) return true;  // their producers cannot renew them either
   if (!tombstones.empty()) append(std::move(tombstones));
   return is_done;
 }

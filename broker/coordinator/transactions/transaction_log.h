@@ -84,6 +84,8 @@ class TransactionLog final : public CoordinatorLog {
   const LiveRecords& live_records() const override { return live_; }
   std::vector<CoordinatorRecord> oldest(std::int64_t bytes_max) const override;
   std::int64_t slack_bytes() const override;
+  /// Every decision either ends an open transaction, or has just passed admits_commit().
+  storage::Purpose decision_purpose() const override { return storage::Purpose::kEssential; }
   void loaded() override;
   std::optional<protocol::Instant> next_due() const override;
   void tick() override;

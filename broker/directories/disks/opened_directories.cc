@@ -36,8 +36,8 @@ std::string explain_failed_opening(const boost::system::error_code& error, const
 std::string explain_full_disk(storage::FileSystem& files) {
   const protocol::Result<storage::DiskSpace> space = files.space();
   if (space.has_error() || space->total_inodes == 0 || space->available_inodes > 0) return "the disk is full";
-  return "the disk is full: all " + std::to_string(space->total_inodes) + " inodes are in use, with " +
-         std::to_string(space->available_bytes >> 20) + " MiB free";
+  return "the disk is full: all " + std::to_string(space->total_inodes) + " inodes are in use" +
+         (space->total_bytes == 0 ? "" : ", with " + std::to_string(space->available_bytes >> 20) + " MiB free");
 }
 
 /// Wraps the file system rooted at `directory` so that every failed write is logged with its file and errno. A full

@@ -93,6 +93,7 @@ asio::awaitable<ErrorCode> delete_starts(const MirrorContext& context, std::shar
 
 asio::awaitable<MirrorError> carry_out(const MirrorContext& context, std::shared_ptr<GroupLog> log,
                                        const std::string& id, const GroupPlan& plan) {
+  if (!plan.writes.empty() && !log->admits_commit()) co_return local_group_error(ErrorCode::kCoordinatorNotAvailable);
   ErrorCode code = ErrorCode::kNone;
   MirrorError refused;
   if (!plan.is_share) {

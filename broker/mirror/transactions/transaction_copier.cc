@@ -257,7 +257,9 @@ void TransactionCopier::write(TransactionLog& log, std::span<const SourceTransac
     records.pop_back();
     round.notices.add(TransactionNotice::kNotCopied, theirs->id, "its name is too long for a log file");
   }
-  if (!records.empty()) log.append(std::move(records));
+  if (records.empty()) return;
+  if (log.admits_commit(records)) return log.append(std::move(records));
+  round.error = transaction_log_error(protocol::ErrorCode::kCoordinatorNotAvailable);
 }
 
 asio::awaitable<protocol::ErrorCode> abort_transaction_copies(const MirrorContext& context,

@@ -13,7 +13,7 @@ void ShareStateLog::execute(StateCall& call) {
   if (!record) return;
   if (record->size_bytes() > record_bytes_max_) {
     call.error = protocol::ErrorCode::kMessageTooLarge;
-  } else if (!has_enough_replicas()) {
+  } else if (!has_enough_replicas() || (record->value_view() && !admits_commit({&*record, 1}))) {
     call.error = protocol::ErrorCode::kCoordinatorNotAvailable;
   } else {
     std::vector<CoordinatorRecord> records;

@@ -80,7 +80,7 @@ std::int64_t BlockSupply::ahead_bytes_max() const {
 }
 
 std::int64_t BlockSupply::target_bytes() const {
-  if (reserve_.is_released()) return shard_.room.kept_back();  // the released space is for deletions only
+  if (reserve_.is_released()) return std::max(shard_.room.kept_back(), shard_.room.wanted_bytes(Purpose::kCommit));
   const std::int64_t wanted = zeroing_.is_active() ? std::min(appended_bytes_, kZeroedLeadBytesMax) : appended_bytes_;
   const std::int64_t ahead = std::clamp(wanted, shard_.options.prepared_bytes_min, ahead_bytes_max());
   return std::max(ahead + shard_.room.kept_back(), shard_.room.wanted_bytes());
@@ -93,6 +93,11 @@ std::int64_t BlockSupply::ahead_bytes() const {
   const LogPosition file_end = shard_.geometry.next_file(end);
   const std::int64_t in_this_file = shard_.room.prepared_in_file(end).value - end.value;
   return std::max(prepared.value - file_end.value - kSuperblockBytes, in_this_file);
+}
+
+bool BlockSupply::withholds_reserve(std::int64_t bytes, Purpose purpose) const {
+  if (!reserve_.is_released() || purpose > Purpose::kCommit) return false;
+  return purpose < Purpose::kCommit || reserve_.surplus_bytes() + ahead_bytes() - shard_.room.kept_back() < bytes;
 }
 
 /// The end of the prepared blocks, or the next file once the active one has all the blocks that it should get.
@@ -154,7 +159,8 @@ std::unique_ptr<StoreChore> BlockSupply::reuse_chore() {
 
 std::unique_ptr<StoreChore> BlockSupply::allocate_chore(std::int64_t missing_bytes) {
   const LogGeometry& geometry = shard_.geometry;
-  const std::int64_t piece_bytes = shard_.options.prepared_piece_bytes;
+  const std::int64_t piece_bytes =
+      std::min(shard_.options.prepared_piece_bytes, reserve_.is_released() ? kFullDiskPieceBytes : INT64_MAX);
   const LogPosition prepared = shard_.room.prepared();
   BlockPreparation wanted = piece(next_blocks(), piece_bytes);
   if (wanted.begin == prepared) {
@@ -172,7 +178,9 @@ std::unique_ptr<StoreChore> BlockSupply::allocate_chore(std::int64_t missing_byt
   chore->then([this, &done = *chore](bool disk_full) {
     allocation_failed_ = disk_full;
     volume_ = done.volume();
-    if (!disk_full) note_prepared(done.allocated().begin, done.allocated().end);
+    if (disk_full) return;
+    reserve_.note_used(done.allocated().end.value - done.allocated().begin.value);
+    note_prepared(done.allocated().begin, done.allocated().end);
   });
   return chore;
 }
@@ -216,11 +224,25 @@ std::unique_ptr<StoreChore> BlockSupply::space_chore() {
     allocation_failed_ = false;  // the next attempt may succeed without the reserve
     return delete_pooled_chore();
   }
-  // Offset commits can use up the blocks that are kept back, and then nothing could be deleted any more.
-  if (std::exchange(allocation_failed_, false) && ahead_bytes() < shard_.options.essential_bytes / 4 &&
-      reserve_.held_bytes() > 0)
-    return std::make_unique<FreeSpace>([this] { return reserve_.release(); });
+  if (std::exchange(allocation_failed_, false)) {
+    if (auto chore = release_chore()) return chore;
+  }
   return rolled_file_ ? roll_chore(*std::exchange(rolled_file_, std::nullopt)) : nullptr;
+}
+
+/// Releases the part of the reserve that belongs to the purpose that is running out of blocks.
+std::unique_ptr<StoreChore> BlockSupply::release_chore() {
+  const std::int64_t essential_bytes = shard_.options.essential_bytes;
+  const std::int64_t ahead = ahead_bytes();
+  const auto lacks_blocks = [&](Purpose purpose, std::int64_t bytes_min) {
+    return ahead < std::max(bytes_min, shard_.room.wanted_bytes(purpose));
+  };
+  if (reserve_.held_bytes() > 0 && lacks_blocks(Purpose::kUpkeep, essential_bytes / 4))
+    return std::make_unique<FreeSpace>([this] { return reserve_.release(); });
+  if (reserve_.held_bytes() > reserve_.floor_bytes() &&
+      lacks_blocks(Purpose::kCommit, shard_.room.kept_back() - essential_bytes / 8))
+    return std::make_unique<FreeSpace>([this] { return reserve_.release_above_floor(); });
+  return nullptr;
 }
 
 std::unique_ptr<StoreChore> BlockSupply::delete_pooled_chore() {

@@ -53,6 +53,8 @@ class BlockSupply {
 
   /// The prepared bytes that one entry could take.
   std::int64_t ahead_bytes() const;
+  /// Whether a write must leave the released reserve to later purposes. Any thread, except for Purpose::kCommit.
+  bool withholds_reserve(std::int64_t bytes, Purpose purpose) const;
   /// Less than half of what should be ahead is.
   bool is_short() const { return ahead_bytes() < target_bytes() / 2; }
   /// Null: enough is ahead.
@@ -90,6 +92,7 @@ class BlockSupply {
   void note_prepared(LogPosition begin, LogPosition end);
   void note_short_file(LogPosition end);
   std::unique_ptr<StoreChore> space_chore();
+  std::unique_ptr<StoreChore> release_chore();
   std::unique_ptr<StoreChore> delete_pooled_chore();
   std::unique_ptr<StoreChore> roll_chore(LogPosition file);
   void finish_roll(LogPosition file, LogPosition allocated);

@@ -39,4 +39,7 @@ inline constexpr std::size_t kLiveFilesPerPooledFile = 8;
 /// Such a file is kept only if this share of the disk is free then. The cleaner starts to reclaim space at a fifth.
 inline constexpr double kFreeShareForPoolMin = 0.3;
 
+/// The log takes the space of a released reserve in pieces of this, which leaves the rest to the cleaner.
+inline constexpr std::int64_t kFullDiskPieceBytes = std::int64_t{64} << 10;
+
 }  // namespace braid::storage

@@ -20,14 +20,6 @@ constexpr std::int64_t kRelocationReserveBytesMax = std::int64_t{512} << 20;
 /// The first part that release_until() frees: enough for a few catalog entries and new files.
 constexpr std::uint64_t kReservePartBytesMin = std::uint64_t{64} << 10;
 
-/// Returns false if the file is missing or not larger, or if a copy-on-write file system has no space to truncate it.
-bool shorten_reserve(FileSystem& files, std::uint64_t bytes) {
-  const auto file = files.open(kReservePath, {.mode = OpenMode::kWrite});
-  if (file.has_error()) return false;
-  const Result<std::uint64_t> size = (*file)->size();
-  return size.has_value() && *size > bytes && (*file)->truncate(*size - bytes).has_value();
-}
-
 /// How much of the file's size has blocks behind it.
 Result<std::uint64_t> occupied_bytes(File& file) {
   TRY(const std::uint64_t size, file.size());
@@ -43,6 +35,7 @@ class GrowReserve final : public StoreChore {
       : files_(files), bytes_(static_cast<std::uint64_t>(bytes)), bytes_max_(static_cast<std::uint64_t>(bytes_max)) {}
   bool succeeded() const { return succeeded_; }
   std::int64_t found_bytes() const { return found_bytes_; }
+  std::int64_t available_bytes() const { return available_bytes_; }
 
  private:
   Result<void> work() override {
@@ -58,6 +51,7 @@ class GrowReserve final : public StoreChore {
     if (held > bytes_max_) return file->truncate(bytes_max_);
     if (held >= bytes_) return protocol::ok();
     TRY(const DiskSpace space, files_.space());
+    available_bytes_ = static_cast<std::int64_t>(std::min(space.available_bytes, 2 * bytes_));
     if (space.available_bytes + held < 2 * bytes_) return file_error(ENOSPC);
     const Result<void> occupied = occupy_space(*file, bytes_);
     if (occupied.has_error()) TRY_DO(file->truncate(held));
@@ -68,6 +62,7 @@ class GrowReserve final : public StoreChore {
   const std::uint64_t bytes_;
   const std::uint64_t bytes_max_;
   std::int64_t found_bytes_ = 0;
+  std::int64_t available_bytes_ = 0;
   bool succeeded_ = false;
 };
 
@@ -100,15 +95,33 @@ std::int64_t reserve_bytes_for(std::int64_t log_bytes, VolumeSizes volume) {
   return std::min(wanted, volume.reserve_bytes_max());
 }
 
+std::int64_t SpaceReserve::floor_bytes() const { return std::max(whole_bytes_ / 4 * 3, kSpaceReserveBytesMin); }
+
+/// Returns false if the file is missing or not larger, or if a copy-on-write file system has no space to truncate it.
+bool SpaceReserve::shorten(std::uint64_t bytes) {
+  const auto file = files_.open(kReservePath, {.mode = OpenMode::kWrite});
+  if (file.has_error()) return false;
+  const Result<std::uint64_t> size = (*file)->size();
+  if (size.has_error() || *size <= bytes || (*file)->truncate(*size - bytes).has_error()) return false;
+  releases_.fetch_add(1);
+  held_bytes_ = static_cast<std::int64_t>(*size - bytes);
+  return true;
+}
+
+Result<void> SpaceReserve::release_above_floor() {
+  const std::int64_t bytes = held_bytes_ - floor_bytes();
+  return bytes <= 0 || shorten(static_cast<std::uint64_t>(bytes)) ? protocol::ok() : release();
+}
+
 Result<void> SpaceReserve::release() {
   const Result<void> removed = remove_tree(files_, kReservePath);
   releases_.fetch_add(1);
+  held_bytes_ = 0;
   return is_disk_full(removed) ? protocol::ok() : removed;
 }
 
 Result<void> SpaceReserve::release_until(const std::function<Result<void>()>& attempt) {
-  for (std::uint64_t bytes = kReservePartBytesMin; shorten_reserve(files_, bytes); bytes *= 2) {
-    releases_.fetch_add(1);
+  for (std::uint64_t bytes = kReservePartBytesMin; shorten(bytes); bytes *= 2) {
     if (const Result<void> done = attempt(); !is_disk_full(done)) return done;
   }
   TRY_DO(release());
@@ -118,15 +131,20 @@ Result<void> SpaceReserve::release_until(const std::function<Result<void>()>& at
 std::unique_ptr<StoreChore> SpaceReserve::next_chore(std::int64_t log_bytes, VolumeSizes volume,
                                                      protocol::Instant now) {
   const std::int64_t bytes = reserve_bytes_for(log_bytes, volume);
-  const bool is_too_small = log_bytes / 4 >= kSpaceReserveBytesMin && bytes > size_bytes_;
+  const bool is_too_small = log_bytes / 4 >= kSpaceReserveBytesMin && bytes > held_bytes_;
   if (now < retry_at_ || (!is_released() && !is_too_small)) return nullptr;
   auto task = std::make_unique<GrowReserve>(files_, bytes, volume.reserve_bytes_max());
-  task->then([this, &done = *task, bytes, now, releases = releases_.load()](bool /*disk_full*/) {
+  task->then([this, &done = *task, bytes, now, releases = releases_.load(), used = used_bytes_](bool /*disk_full*/) {
+    // After a restart on a full disk, the task finds what the last run reserved.
+    const std::int64_t held = done.succeeded() ? bytes : done.found_bytes();
+    if (releases == releases_.load()) held_bytes_ = held;
     if (done.succeeded()) {
-      size_bytes_ = bytes;
+      whole_bytes_ = bytes;
+      usable_bytes_ = used_bytes_ + held;
       restored_releases_.store(releases);
     } else {
-      size_bytes_ = done.found_bytes();  // after a restart on a full disk, what the last run reserved
+      whole_bytes_ = std::max(whole_bytes_.load(), bytes);
+      usable_bytes_ = used + held + done.available_bytes();
       retry_at_ = now + std::chrono::milliseconds(kDiskFullRetryMs);
     }
   });

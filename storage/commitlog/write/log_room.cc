@@ -1,6 +1,7 @@
 #include "storage/commitlog/write/log_room.h"
 
 #include <algorithm>
+#include <span>
 
 #include "protocol/base/check.h"
 #include "storage/errors.h"
@@ -9,19 +10,19 @@
 namespace braid::storage {
 
 Result<Reservation> LogRoom::reserve(std::int64_t bytes, Purpose purpose) {
-  const bool essential = purpose == Purpose::kEssential;
+  const bool is_records = purpose < Purpose::kCommit;
   // A file may have a filler's header less; a larger one would be proof too far away (Identity::unsynced_bytes_max).
   const std::int64_t in_file = options_.geometry.entry_bytes_max() - kEntryHeaderBytes;
   const std::int64_t largest =
-      std::min(in_file - (essential ? 0 : options_.essential_bytes), std::max(options_.tail_bytes, kReservedBytesMax));
+      std::min(in_file - (is_records ? options_.essential_bytes : 0), std::max(options_.tail_bytes, kReservedBytesMax));
   if (bytes > largest) return make_error_code(StorageErrc::too_large);
   const std::lock_guard lock(mutex_);
   const bool replicates = purpose == Purpose::kReplicate;
-  const std::int64_t for_others = kept_back_ + (replicates ? 0 : kept_for_replication_);
-  const std::int64_t needed = bytes + (essential ? 0 : std::min(for_others, in_file - bytes));
+  const std::int64_t needed = bytes + std::min(kept_from(purpose), in_file - bytes);
   if (!blocks_suffice(needed, prepared_)) {
     if (replicates && !disk_full_) kept_for_replication_ = std::max(bytes, options_.tail_bytes / 8);
-    refused_bytes_ = std::max(refused_bytes_, needed);
+    std::int64_t& refused = refused_bytes_.at(static_cast<std::size_t>(purpose));
+    refused = std::max(refused, needed);
     return make_error_code(disk_full_ ? StorageErrc::disk_full : StorageErrc::not_yet);
   }
   if (withheld_from_ && !blocks_suffice(needed, *withheld_from_)) return make_error_code(StorageErrc::not_yet);
@@ -29,10 +30,27 @@ Result<Reservation> LogRoom::reserve(std::int64_t bytes, Purpose purpose) {
   const std::int64_t skipped = end_ > written_file_end ? written_file_end.value - usable_end(written_).value : 0;
   const std::int64_t in_tail = end_.value - written_.value - skipped + reserved_bytes_;
   const std::int64_t in_tail_max = options_.tail_bytes + (replicates ? options_.tail_bytes / 2 : 0);
-  if (!essential && in_tail != 0 && in_tail + bytes > in_tail_max) return make_error_code(StorageErrc::not_yet);
+  if (is_records && in_tail != 0 && in_tail + bytes > in_tail_max) return make_error_code(StorageErrc::not_yet);
   if (replicates) kept_for_replication_ -= std::min(kept_for_replication_, bytes);
   reserved_bytes_ += bytes;
   return Reservation(this, static_cast<std::size_t>(bytes));
+}
+
+/// The prepared bytes that a write must leave for the later purposes.
+std::int64_t LogRoom::kept_from(Purpose purpose) const {
+  switch (purpose) {
+    case Purpose::kProduce:
+      return kept_back_ + kept_for_replication_;
+    case Purpose::kReplicate:
+      return kept_back_;
+    case Purpose::kCommit:
+      return kept_back_ - options_.essential_bytes / 4;
+    case Purpose::kUpkeep:
+      return kept_back_ - options_.essential_bytes / 2;
+    case Purpose::kEssential:
+      break;
+  }
+  return 0;
 }
 
 bool LogRoom::blocks_suffice(std::int64_t bytes, LogPosition blocks_end) const {
@@ -104,7 +122,8 @@ void LogRoom::extend(LogPosition end) {
   prepared_ = end;
   disk_full_ = false;
   // A piece of what was refused is not yet all of it.
-  if (blocks_suffice(refused_bytes_, prepared_)) refused_bytes_ = 0;
+  for (std::int64_t& refused : refused_bytes_)
+    if (blocks_suffice(refused, prepared_)) refused = 0;
 }
 
 bool LogRoom::skip_to_next_file(LogPosition prepared_end) {
@@ -153,9 +172,10 @@ LogPosition LogRoom::prepared() const {
   return prepared_;
 }
 
-std::int64_t LogRoom::wanted_bytes() const {
+std::int64_t LogRoom::wanted_bytes(Purpose first) const {
   const std::lock_guard lock(mutex_);
-  return refused_bytes_ == 0 ? 0 : refused_bytes_ + reserved_bytes_ + 2 * kEntryHeaderBytes;
+  const std::int64_t refused = std::ranges::max(std::span(refused_bytes_).subspan(static_cast<std::size_t>(first)));
+  return refused == 0 ? 0 : refused + reserved_bytes_ + 2 * kEntryHeaderBytes;
 }
 
 }  // namespace braid::storage

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <mutex>
 #include <optional>
@@ -21,7 +22,7 @@ class LogRoom final : public Room {
   struct Options {
     LogGeometry geometry;
     std::int64_t tail_bytes = 0;       // commitlog.tail.bytes
-    std::int64_t essential_bytes = 0;  // of the prepared blocks: kept back for Purpose::kEssential, at least
+    std::int64_t essential_bytes = 0;  // of the prepared blocks: kept back from records, at least
   };
   LogRoom(Options options, LogPosition end)
       : options_(options), end_(end), written_(end), prepared_(end), kept_back_(options.essential_bytes) {}
@@ -54,14 +55,15 @@ class LogRoom final : public Room {
   bool withhold_from(LogPosition begin);
   void stop_withholding();
   void disk_full(bool full);
-  /// So much is kept back from now on for Purpose::kEssential; less where a large batch needs it.
+  /// So much is kept back from records from now on; less where a large batch needs it.
   void keep_back(std::int64_t bytes);
   std::int64_t kept_back() const;
   LogPosition prepared() const;
-  /// Bytes that should be prepared beyond the end so that what was refused fits.
-  std::int64_t wanted_bytes() const;
+  /// Bytes that should be prepared beyond the end so that what was refused fits, for `first` and later purposes.
+  std::int64_t wanted_bytes(Purpose first = Purpose::kProduce) const;
 
  private:
+  std::int64_t kept_from(Purpose purpose) const;
   bool blocks_suffice(std::int64_t bytes, LogPosition blocks_end) const;
   LogPosition usable_end(LogPosition position) const;
   void extend(LogPosition end);
@@ -77,7 +79,8 @@ class LogRoom final : public Room {
   std::int64_t reserved_bytes_ = 0;
   std::int64_t kept_back_;
   std::int64_t kept_for_replication_ = 0;  // after it found no blocks, so that producers do not take all new ones
-  std::int64_t refused_bytes_ = 0;         // with what had to be kept back
+  // By purpose, with what had to be kept back.
+  std::array<std::int64_t, static_cast<std::size_t>(Purpose::kEssential) + 1> refused_bytes_{};
   bool disk_full_ = false;
 };
 

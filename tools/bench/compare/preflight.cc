@@ -50,9 +50,10 @@ Outcome<> prepare_directory(const std::string& directory) {
 
 Outcome<> require_disk_space(const std::string& directory, std::uint64_t needed_bytes) {
   std::error_code error;
-  const std::uint64_t available = std::filesystem::space(directory, error).available;
+  const std::filesystem::space_info space = std::filesystem::space(directory, error);
+  const std::uint64_t available = space.available;
   if (error) return system_failure("cannot determine the free space in " + directory, error.value());
-  if (available >= needed_bytes) return {};
+  if (space.capacity == 0 || available >= needed_bytes) return {};
   return Failure{
       fmt::format("not enough disk space in {}: {} MiB are needed and {} MiB are free; choose another disk with "
                   "--data, or lower --bytes, --log-bytes and --steady-seconds",
