@@ -125,8 +125,8 @@ Result<void> CatalogWriter::sync(const SegmentList& segments, std::size_t partit
   return pool_.run(segments.size(), [&](std::size_t i) { return segments[i]->sync(); }, kCheckpointThreads);
 }
 
-Result<void> CatalogWriter::set_run_state(RunState state) {
-  TRY_DO(checkpoint());  // the epochs that recovery started may still be missing from the catalog
+Result<void> CatalogWriter::set_run_state(RunState state, bool with_checkpoint) {
+  if (with_checkpoint) TRY_DO(checkpoint());
   const std::lock_guard commit_lock(commit_mutex_);
   return catalog_.set_run_state(state);
 }

@@ -28,8 +28,8 @@ class CatalogWriter {
 
   /// Performs the changes with one catalog commit. Without `create_files`, new partitions get no files yet.
   Result<void> apply(std::span<const PartitionChange> changes, bool create_files);
-  /// Takes a checkpoint and then commits the state.
-  Result<void> set_run_state(RunState state);
+  /// Commits the state. The checkpoint before it stores the epochs that recovery has started.
+  Result<void> set_run_state(RunState state, bool with_checkpoint = true);
 
   /// Includes the partition in the next checkpoint.
   void mark_changed(const std::shared_ptr<PartitionLog>& log);

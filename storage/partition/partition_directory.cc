@@ -55,6 +55,14 @@ Result<void> update_text_file(FileSystem& files, const std::string& path, std::s
   return old.size() > text.size() ? file->truncate(text.size()) : protocol::ok();
 }
 
+Result<void> remove_text_files(FileSystem& files, const std::string& directory) {
+  for (const char* const name : {kPartitionMetadataName, kEpochCheckpointName}) {
+    const Result<void> removed = files.remove_file(directory + name);
+    if (removed.has_error() && !is_missing(removed.error()) && !is_disk_full(removed)) return removed;
+  }
+  return protocol::ok();
+}
+
 bool belongs_to_other_topic(FileSystem& files, const std::string& directory, const TopicId& topic) {
   const auto file = files.open(directory + kPartitionMetadataName, {});
   if (file.has_error()) return false;

@@ -26,6 +26,8 @@ std::string epoch_checkpoint_text(std::span<const EpochStart> epochs);
 
 /// Gives a file this content unless it already has it. Does not fsync: recovery restores these files from the catalog.
 Result<void> update_text_file(FileSystem& files, const std::string& path, std::string_view text);
+/// Deletes both text files, unless the file system needs space for that too.
+Result<void> remove_text_files(FileSystem& files, const std::string& directory);
 /// Whether the directory has a well-formed partition.metadata with a different topic id.
 bool belongs_to_other_topic(FileSystem& files, const std::string& directory, const TopicId& topic);
 

@@ -3,6 +3,7 @@
 
 #include "storage/errors.h"
 #include "storage/files/store_lock.h"
+#include "storage/partition/partition_directory.h"
 #include "storage/partition/partition_store.h"
 
 namespace braid::storage {
@@ -40,7 +41,15 @@ Result<std::unique_ptr<PartitionStore>> PartitionStore::open(FileSystem& files, 
     store->add(partition.log);
     if (partition.changed) store->catalog_writer_.mark_changed(partition.log);
   }
-  TRY_DO(store->writer_.start());
+  TRY_DO(store->space_reserve_.load());
+  TRY_DO(store->budget_.measure());
+  // Deletions then get the blocks of the text files, and no checkpoint takes them for indexes.
+  const bool is_exhausted = store->budget_.is_exhausted() && !options.rebuild;
+  if (is_exhausted) {
+    for (const RecoveredPartition& partition : recovered) TRY_DO(remove_text_files(files, partition.log->directory()));
+  }
+  const bool has_new_epochs = options.raises_epochs && store->catalog_.run_state() == RunState::kAsyncWrites;
+  TRY_DO(store->writer_.start(!is_exhausted || has_new_epochs));
   TRY_DO(store->budget_.measure());
   store->recovery_read_bytes_ = store->files_.read_bytes();
   store->recovered_bytes_ = store->size_bytes();
@@ -52,6 +61,7 @@ Result<void> PartitionStore::close() {
   const Result<void> drained = writer_.drain();
   if (drained.has_error()) return progress().failed ? drained : protocol::ok();  // what is left was never acknowledged
   while (catalog_writer_.has_obsolete()) TRY_DO(catalog_writer_.delete_obsolete());
+  if (budget_.is_exhausted()) return protocol::ok();  // the next open recovers
   const Result<void> closed = catalog_writer_.set_run_state(RunState::kClosed);
   return is_disk_full(closed) ? protocol::ok() : closed;  // the next open then recovers
 }
@@ -96,7 +106,7 @@ std::unique_ptr<StoreChore> PartitionStore::choose_task(protocol::Instant now) {
 std::unique_ptr<StoreChore> PartitionStore::checkpoint_task(protocol::Instant now) {
   const LogPosition written = progress().written;
   const auto changed = static_cast<std::int64_t>(catalog_writer_.changed_count());
-  if (changed == 0 || now < checkpoint_retry_at_) return nullptr;
+  if (changed == 0 || now < checkpoint_retry_at_ || budget_.is_exhausted()) return nullptr;
   if (!checkpoint_at_) checkpoint_at_ = now + kRecoveryPointInterval;
   // Only a segment that the catalog lists is known to be missing if it disappears.
   if (writer_.take_rolled()) checkpoint_at_ = std::min(*checkpoint_at_, now + kRollCheckpointDelay);

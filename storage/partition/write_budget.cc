@@ -36,6 +36,11 @@ bool WriteBudget::has_space(std::int64_t bytes) const {
   return pending_bytes_ + bytes <= free_bytes_ - unmeasured_bytes_;
 }
 
+bool WriteBudget::is_exhausted() const {
+  const std::lock_guard lock(mutex_);
+  return !fits(0, Purpose::kUpkeep);
+}
+
 void WriteBudget::returned(std::size_t bytes) {
   const std::lock_guard lock(mutex_);
   pending_bytes_ -= static_cast<std::int64_t>(bytes);

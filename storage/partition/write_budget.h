@@ -30,6 +30,8 @@ class WriteBudget final : public Room {
   bool lacks_inodes() const { return lacks_inodes_; }
   /// Whether this much can be written without using the headroom.
   bool has_space(std::int64_t bytes) const;
+  /// Whether only the space for Purpose::kEssential is left.
+  bool is_exhausted() const;
   /// Reserved bytes have been written to this many files. May wait for the disk.
   Result<void> written(std::int64_t bytes, std::size_t file_count);
   /// Updates the estimate. Waits for the disk.

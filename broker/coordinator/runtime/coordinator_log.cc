@@ -60,10 +60,13 @@ std::optional<ErrorCode> CoordinatorLog::availability() const {
   return decision_waits() ? std::nullopt : std::optional(ErrorCode::kNone);
 }
 
-bool CoordinatorLog::admits_commit(std::span<const CoordinatorRecord> records) const {
+bool CoordinatorLog::admits_commit(std::span<const CoordinatorRecord> records) {
+  if (has_resigned()) return false;
   std::size_t bytes = 0;
   for (const CoordinatorRecord& record : records) bytes += record.size_bytes();
-  return !has_resigned() && partition_->store().has_space_for(storage::Purpose::kCommit, bytes);
+  if (partition_->store().has_space_for(storage::Purpose::kCommit, bytes)) return true;
+  if (loaded_) drop_history();
+  return false;
 }
 
 asio::awaitable<ErrorCode> CoordinatorLog::available_by(protocol::Instant deadline) {

@@ -85,7 +85,8 @@ class CoordinatorLog : public std::enable_shared_from_this<CoordinatorLog> {
   bool has_enough_replicas() const { return !has_resigned() && partition_->status().has_enough_replicas; }
   /// False once a full disk has only the space left that deletions need. A request that clients can repeat without end
   /// must get COORDINATOR_NOT_AVAILABLE then, before it changes any state. Pass its records if they are known.
-  bool admits_commit(std::span<const CoordinatorRecord> records = {}) const;
+  /// A refusal also deletes the obsolete records of the partition.
+  bool admits_commit(std::span<const CoordinatorRecord> records = {});
   /// Waits until availability() has a value. COORDINATOR_NOT_AVAILABLE at the deadline.
   boost::asio::awaitable<protocol::ErrorCode> available_by(protocol::Instant deadline);
 
@@ -163,6 +164,7 @@ class CoordinatorLog : public std::enable_shared_from_this<CoordinatorLog> {
   RecordPlace first_needed() const;
   RecordPlace first_kept() const;
   void expire_history();
+  void drop_history();
   void trim();
   static boost::asio::awaitable<void> trim_when_committed(std::shared_ptr<CoordinatorLog> self);
   void trim_to(RecordPlace start);

@@ -20,6 +20,7 @@ boost::asio::awaitable<void> CoordinatorLog::load() {
     next = std::max(next, partition_->view().start);
     if (next >= end_offset()) {  // read anew each time: markers are appended during the load
       loaded_ = true;
+      if (!partition_->store().has_space_for(storage::Purpose::kCommit)) drop_history();
       loaded();
       co_return context_.arm_timer(*this);
     }

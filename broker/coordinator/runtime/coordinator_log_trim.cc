@@ -8,6 +8,7 @@
 #include "broker/coordinator/runtime/limits.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/runtime/spawn.h"
+#include "storage/relocation/relocating_store.h"
 
 namespace braid::broker {
 
@@ -59,6 +60,17 @@ void CoordinatorLog::expire_history() {
   if (!keeps_history()) return;
   const std::chrono::milliseconds delete_retention{partition_->settings().cleaning.delete_retention_ms};
   history_.expire(end_place(), lane().clock().now(), std::min(delete_retention, kCoordinatorHistoryMax));
+}
+
+/// Without further decisions, nothing else would let the cleaner free the space that the last ones took.
+void CoordinatorLog::drop_history() {
+  history_ = {};
+  if (first_kept().bytes_before - trimmed_bytes_ <= slack_bytes()) return;
+  // A trim that also stores the partition's state and indexes can take more space than it frees.
+  HostedStore& store = partition_->store();
+  const bool is_costly =
+      store.parts().relocation != nullptr && store.parts().relocation->layout().trim_persists_state();
+  if (!is_costly || store.has_space_for(storage::Purpose::kUpkeep)) trim();
 }
 
 /// A record is obsolete only once the one that replaces it is committed. With one replica the store ensures that, as a

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "storage/commitlog/maintenance/limits.h"
+#include "storage/commitlog/maintenance/state_snapshot.h"
+#include "storage/commitlog/state/checkpoint.h"
 #include "storage/limits.h"
 
 namespace braid::storage {
@@ -26,19 +28,38 @@ Result<void> BlockSupply::start() {
   return protocol::ok();
 }
 
-/// Grants the essential entries space in the last file even if it cannot be allocated, so that the store can open.
+/// Takes what blocks there are for the essential entries. It grants them space in the last file even if that cannot be
+/// allocated, so that the store can open.
 Result<void> BlockSupply::start_on_full_disk() {
-  const LogPosition needed{round_up(shard_.tail.end().value + shard_.options.essential_bytes, kBlockBytes)};
-  if (shard_.room.prepared() >= needed) return protocol::ok();
+  const std::int64_t essential_bytes = shard_.options.essential_bytes;
+  if (ahead_bytes() >= essential_bytes) return protocol::ok();
   TRY_DO(reserve_.release());
   // Otherwise the program that has filled the disk could take the released space before the first deletion does.
-  BlockPreparation first = piece(shard_.room.prepared(), shard_.geometry.file_bytes);
-  first.end =
-      std::min(first.end, LogPosition{round_up(first.begin.value + shard_.options.essential_bytes / 2, kBlockBytes)});
-  const Result<void> allocated = allocate_blocks(shard_.files, first);
-  if (!is_disk_full(allocated)) TRY_DO(allocated);
-  if (allocated.has_value() || shard_.geometry.place_in_file(first.begin) != 0)
-    shard_.room.prepared(std::min(needed, shard_.geometry.next_file(first.begin)));
+  TRY_DO(allocate_up_to(essential_bytes));
+  // Without blocks for a deletion and the snapshot after it, the disk would stay full. Checkpoints only save time.
+  TRY(const DiskSpace space, shard_.files.space());
+  const std::int64_t deletion_bytes = essential_bytes / 16 + StateSnapshot::bytes_of(shard_.state);
+  if (ahead_bytes() < std::min(deletion_bytes, essential_bytes) &&
+      std::cmp_less(space.available_bytes, deletion_bytes)) {
+    if (const Result<void> removed = remove_checkpoints(shard_.files); !is_disk_full(removed)) TRY_DO(removed);
+    TRY_DO(allocate_up_to(essential_bytes));
+  }
+  const LogPosition prepared = shard_.room.prepared();
+  const LogPosition granted{round_down(shard_.tail.end().value + essential_bytes / 2, kBlockBytes)};
+  if (shard_.geometry.place_in_file(prepared) != 0)
+    shard_.room.prepared(std::clamp(granted, prepared, shard_.geometry.next_file(prepared)));
+  return protocol::ok();
+}
+
+/// Stops without an error when the disk is full.
+Result<void> BlockSupply::allocate_up_to(std::int64_t ahead) {
+  while (ahead_bytes() < ahead) {
+    const BlockPreparation next = piece(shard_.room.prepared(), 2 * kBlockBytes);
+    const Result<void> allocated = allocate_blocks(shard_.files, next);
+    if (is_disk_full(allocated)) break;
+    TRY_DO(allocated);
+    shard_.room.prepared(next.end);
+  }
   return protocol::ok();
 }
 

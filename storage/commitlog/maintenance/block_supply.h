@@ -83,6 +83,7 @@ class BlockSupply {
 
  private:
   Result<void> start_on_full_disk();
+  Result<void> allocate_up_to(std::int64_t ahead);
   std::size_t pool_capacity() const;
   std::int64_t target_bytes() const;
   std::int64_t ahead_bytes_max() const;

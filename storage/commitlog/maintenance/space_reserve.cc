@@ -95,6 +95,14 @@ std::int64_t reserve_bytes_for(std::int64_t log_bytes, VolumeSizes volume) {
   return std::min(wanted, volume.reserve_bytes_max());
 }
 
+Result<void> SpaceReserve::load() {
+  const auto file = files_.open(kReservePath, {.mode = OpenMode::kRead});
+  if (file.has_error()) return is_missing(file.error()) ? protocol::ok() : Result<void>(file.error());
+  TRY(const std::uint64_t bytes, occupied_bytes(**file));
+  held_bytes_ = static_cast<std::int64_t>(bytes);
+  return protocol::ok();
+}
+
 std::int64_t SpaceReserve::floor_bytes() const { return std::max(whole_bytes_ / 4 * 3, kSpaceReserveBytesMin); }
 
 /// Returns false if the file is missing or not larger, or if a copy-on-write file system has no space to truncate it.
@@ -131,7 +139,8 @@ Result<void> SpaceReserve::release_until(const std::function<Result<void>()>& at
 std::unique_ptr<StoreChore> SpaceReserve::next_chore(std::int64_t log_bytes, VolumeSizes volume,
                                                      protocol::Instant now) {
   const std::int64_t bytes = reserve_bytes_for(log_bytes, volume);
-  const bool is_too_small = log_bytes / 4 >= kSpaceReserveBytesMin && bytes > held_bytes_;
+  const bool is_too_small =
+      log_bytes / 4 >= kSpaceReserveBytesMin && bytes > std::min<std::int64_t>(held_bytes_, whole_bytes_);
   if (now < retry_at_ || (!is_released() && !is_too_small)) return nullptr;
   auto task = std::make_unique<GrowReserve>(files_, bytes, volume.reserve_bytes_max());
   task->then([this, &done = *task, bytes, now, releases = releases_.load(), used = used_bytes_](bool /*disk_full*/) {

@@ -27,6 +27,8 @@ class SpaceReserve {
   /// `files` must outlive this object.
   explicit SpaceReserve(FileSystem& files) : files_(files) {}
 
+  /// Finds the file that the last run left. Call it before any other thread uses this object.
+  Result<void> load();
   /// Any thread. Deletes the file.
   Result<void> release();
   /// Any thread. Frees ever larger parts for as long as `attempt`, which has just lacked space, still does.
