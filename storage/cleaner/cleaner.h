@@ -1,12 +1,12 @@
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <set>
-#include <string_view>
 #include <vector>
 
 #include "protocol/base/clock.h"
@@ -16,7 +16,8 @@
 #include "storage/cleaner/erasure/shrinking.h"
 #include "storage/cleaner/job/repeated_warning.h"
 #include "storage/cleaner/job/store_access.h"
-#include "storage/cleaner/plan/planner.h"
+#include "storage/cleaner/plan/cleaner_schedule.h"
+#include "storage/cleaner/planning.h"
 #include "storage/cleaner/relocation/relocation.h"
 #include "storage/cleaner/retention/arrival_times.h"
 #include "storage/cleaner/retention/grace_period.h"
@@ -34,10 +35,12 @@ struct CleanerStatus {
   std::int64_t backlog_bytes = 0;          // see Plan
   std::int64_t overdue_log_bytes = 0;      // see LogErasure
   std::int64_t overdue_segment_bytes = 0;  // see ShrinkingJob
+  std::int64_t blocked_compactions = 0;    // partitions that wait at damaged records
 };
 
-/// Frees disk space. A round surveys the partitions, applies retention, and schedules compaction and relocation. These
-/// two take turns in short steps, between which further rounds run on time. See docs/operations/retention.md.
+/// Runs the jobs that free disk space. When CleanerSchedule says so, it surveys the partitions and passes that round to
+/// each job. The jobs with long work take turns in short steps, between which further rounds run on time. See
+/// docs/operations/retention.md.
 class Cleaner {
  public:
   /// Runs on the lane before the store is served, and does not use the disk. The arguments must outlive this object.
@@ -54,32 +57,20 @@ class Cleaner {
   bool is_in_grace_period() const { return is_in_grace_period_; }
 
  private:
-  struct Due {
-    bool retention = false;
-    bool compaction = false;
-    bool disk_full = false;  // a write has been refused since the last check for compaction
-  };
-
   std::int64_t uptime_ms() const;
   std::int64_t now_ms() const;
-  std::int64_t tick_interval_ms() const;
-  bool is_relocation_due();
-  bool is_retention_urgent();
+  CleanerSchedule::Traffic traffic();
+  bool has_work() const;
   /// Returns whether they are short, which it also logs.
   bool check_inodes();
   Result<void> await_tick();
   Result<void> run_round_if_due();
-  Result<void> run_round(Due due);
+  Result<void> run_round(const CleanerSchedule::Observation& seen, const CleanerSchedule::Checks& checks);
   Result<void> run_step();
   Result<void> publish_status();
-  Result<void> free_shared_files(const Survey& survey);
-  Result<void> carry_out(const Survey& survey);
-  void report_shortfall(const DirectoryState& state);
-  Result<void> load_shared_files();
   Result<void> announce_grace_period(const Survey& survey);
   void advance_grace_period(std::int64_t elapsed_ms);
   void save_state();
-  Result<void> reported(const Result<void>& outcome, std::string_view activity);
 
   FileSystem& files_;
   CleanerHost& host_;
@@ -89,14 +80,18 @@ class Cleaner {
 
   // Owned by the cleaner's thread. Times are uptime.
   StoreAccess access_;
-  Retention retention_;
-  CompactionJob compaction_;
-  RelocationJob relocation_;
-  ShrinkingJob shrinking_{access_};
+  CleanerSchedule schedule_;
+  Retention retention_{access_};
+  CompactionJob compaction_{access_};
+  ShrinkingJob shrinking_{access_, compaction_};
+  LogErasure erasure_{access_, shrinking_};
   PunchingJob punching_{access_};
-  LogErasure erasure_{access_};
-  Plan plan_;  // the latest
-  RepeatedWarning shortfall_warning_{kReclaimingPauseMs};
+  RelocationJob relocation_{access_, compaction_};
+  PlanningJob planning_{access_, compaction_, erasure_, punching_, relocation_};
+  /// In the order of a round: deadlines follow from what retention deletes, and the plan follows from the deadlines.
+  const std::array<CleanerJob*, 7> jobs_{&retention_, &compaction_, &shrinking_, &erasure_,
+                                         &punching_,  &planning_,   &relocation_};
+  std::size_t turn_ = 0;  // the job that had the last step
   RepeatedWarning inode_warning_{kReclaimingPauseMs};
   ArrivalTimes arrivals_;
   GracePeriod grace_;
@@ -105,22 +100,9 @@ class Cleaner {
   CleanerSettings settings_;
   std::vector<SharedFile> shared_files_;
   SpaceReport space_;
-  std::optional<std::int64_t> retention_at_ms_;
-  std::int64_t compaction_at_ms_ = 0;
   std::int64_t tick_at_ms_ = 0;
   std::int64_t saved_at_ms_ = 0;
-  std::uint64_t deletions_ = 0;
-  AppendedBytes appended_;                           // at the last check for a round
-  std::int64_t idle_bytes_ = 0;                      // appended when the last wait began
-  std::int64_t retention_checked_ms_ = 0;            // on the wall clock
-  std::int64_t urgent_retention_bytes_ = INT64_MAX;  // retention is checked early once this much has been appended
-  std::int64_t shortfall_bytes_ = 0;
-  std::int64_t overdue_log_bytes_ = 0;
-  bool has_refused_ = false;  // records, since the last plan
-  bool relocation_is_next_ = false;
-  bool shrinking_is_next_ = false;
-  bool was_disk_full_ = false;
-  bool follows_up_ = true;  // the last round left work for the next tick
+  std::int64_t idle_bytes_ = 0;  // appended when the last wait began
   bool grace_announced_ = false;
 
   // Owned by the lane.

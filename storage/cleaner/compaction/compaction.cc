@@ -5,23 +5,27 @@
 
 namespace braid::storage {
 
-void CompactionJob::schedule(const Survey& survey, std::size_t key_bytes_max) {
+Result<void> CompactionJob::run_round(const CleanerRound& round) {
+  if (!round.checks.compaction || !round.settings.compaction_enabled) return protocol::ok();
   queue_.clear();
+  access_.blocked_compactions().keep_compacted(round.survey);
   std::map<PartitionId, CompactionHoles> known = std::exchange(holes_, {});
   if (partition_) holes_.insert(known.extract(partition_->id));  // its pass refers to the node
   std::int64_t sharers = 0;
-  for (const SurveyedPartition& partition : survey) {
+  for (const SurveyedPartition& partition : round.survey) {
     if (!partition.policy.compacts) continue;
     holes_.insert(known.extract(partition.id));
     if (partition.is_in_shared_files()) ++sharers;
     // The survey of the current partition will be outdated when its turn comes again.
     if (!partition_ || partition_->id != partition.id) queue_.put(partition);
   }
-  options_.key_bytes_max = key_bytes_max;
+  options_.key_bytes_max = round.settings.key_bytes_max;
   options_.sharers = std::max<std::int64_t>(sharers, 1);
+  return protocol::ok();
 }
 
 void CompactionJob::cancel() {
+  access_.blocked_compactions().clear();
   queue_.clear();
   drop_partition();
 }
@@ -36,6 +40,7 @@ Result<void> CompactionJob::step(std::int64_t now_ms) {
     const bool was_due = due_end_.has_value();
     const Result<Work> work = was_due ? compact(now_ms) : check(now_ms);
     if (work.has_error()) TRY_DO(access_.contain(work.error(), "compaction", *partition_));
+    if (work.has_value() && *work == Work::kDone) access_.blocked_compactions().forget(partition_->id);
     if (work.has_error() || *work == Work::kDone) drop_partition();
     if (was_due) break;
   } while (has_work() && !access_.step_is_over());

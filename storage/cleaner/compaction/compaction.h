@@ -5,10 +5,12 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string_view>
 
 #include "storage/cleaner/compaction/compaction_check.h"
 #include "storage/cleaner/compaction/compaction_holes.h"
 #include "storage/cleaner/compaction/compaction_pass.h"
+#include "storage/cleaner/job/cleaner_job.h"
 #include "storage/cleaner/job/partition_queue.h"
 #include "storage/cleaner/job/store_access.h"
 
@@ -16,16 +18,17 @@ namespace braid::storage {
 
 /// Compacts the partitions that are due, one after the other and in steps. A partition takes as many passes as the key
 /// memory requires. An error is reported and confined to its partition; only shutdown is returned.
-class CompactionJob {
+class CompactionJob final : public CleanerJob {
  public:
   /// The argument must outlive this object.
   explicit CompactionJob(StoreAccess& access) : access_(access) {}
 
-  /// Replaces the waiting partitions with the compacted ones of the survey.
-  void schedule(const Survey& survey, std::size_t key_bytes_max);
+  std::string_view activity() const override { return "compaction"; }
+  /// A check for compaction replaces the waiting partitions with the compacted ones of the survey.
+  Result<void> run_round(const CleanerRound& round) override;
   void cancel();
-  bool has_work() const { return partition_ || !queue_.empty(); }
-  Result<void> step(std::int64_t now_ms);
+  bool has_work() const override { return partition_ || !queue_.empty(); }
+  Result<void> step(std::int64_t now_ms) override;
   /// Gives up the current partition if it has been removed, truncated or reconfigured.
   Result<void> drop_outdated();
   /// The partition whose records compaction is moving into segments. It must not be relocated meanwhile.

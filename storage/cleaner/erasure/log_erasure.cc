@@ -9,7 +9,8 @@
 
 namespace braid::storage {
 
-LogErasure::LogErasure(StoreAccess& access) : access_(access), inherited_(access.store().layout().drops()) {
+LogErasure::LogErasure(StoreAccess& access, const ShrinkingJob& shrinking)
+    : access_(access), shrinking_(shrinking), inherited_(access.store().layout().drops()) {
   access_.store().changes().set_segment_ms_finder([&host = access.host()](const PartitionKey& key) {
     const std::optional<CleanerHost::Cleanable> cleanable = host.cleanable(key);
     return cleanable ? std::optional(cleanable->policy.segment_ms) : std::nullopt;
@@ -18,12 +19,13 @@ LogErasure::LogErasure(StoreAccess& access) : access_(access), inherited_(access
 
 LogErasure::~LogErasure() { access_.store().changes().set_segment_ms_finder({}); }
 
-Result<void> LogErasure::update(const Survey& survey, const std::map<std::string, std::int64_t>& overdue_segment_bytes,
-                                std::int64_t now_ms, std::int64_t retention_interval_ms) {
+Result<void> LogErasure::run_round(const CleanerRound& round) {
+  const Survey& survey = round.survey;
+  const std::int64_t now_ms = round.now_ms;
   RelocatingStore& cleaned = access_.store();
   const LayoutSpace& layout = cleaned.layout();
   if (!std::exchange(is_loaded_, true)) load();
-  deadlines_.note_segments(survey, overdue_segment_bytes);
+  deadlines_.note_segments(survey, shrinking_.overdue_bytes_by_topic());
   if (layout.tail_bytes() == 0) {  // the layout has no shared files
     store();
     return access_.host().on_lane([&] { cleaned.changes().take_drops(); });
@@ -45,7 +47,7 @@ Result<void> LogErasure::update(const Survey& survey, const std::map<std::string
   };
   TRY_DO(access_.host().on_lane(look));
   if (files.empty()) return protocol::ok();
-  const std::int64_t slack_ms = std::max(retention_interval_ms, kErasureMarginMs);
+  const std::int64_t slack_ms = std::max(round.settings.retention_interval_ms, kErasureMarginMs);
   deadlines_.finish_round({survey, files, spares_, inherited_, now_ms, slack_ms});
   inherited_.clear();
   store();

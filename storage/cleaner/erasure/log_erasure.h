@@ -1,13 +1,14 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <span>
-#include <string>
+#include <string_view>
 #include <vector>
 
 #include "storage/cleaner/deadlines/log_deadlines.h"
+#include "storage/cleaner/erasure/shrinking.h"
+#include "storage/cleaner/job/cleaner_job.h"
 #include "storage/cleaner/job/repeated_warning.h"
 #include "storage/cleaner/job/store_access.h"
 #include "storage/cleaner/limits.h"
@@ -18,17 +19,17 @@ namespace braid::storage {
 
 /// Keeps the LogDeadlines of a store up to date and on the disk, and reports the files that miss theirs. It is created
 /// and destroyed on the lane, and otherwise used by the cleaner's thread.
-class LogErasure {
+class LogErasure final : public CleanerJob {
  public:
-  /// The argument must outlive this object.
-  explicit LogErasure(StoreAccess& access);
-  ~LogErasure();
+  /// The arguments must outlive this object.
+  LogErasure(StoreAccess& access, const ShrinkingJob& shrinking);
+  ~LogErasure() override;
   LogErasure(const LogErasure&) = delete;
   LogErasure& operator=(const LogErasure&) = delete;
 
-  /// Notes what has stopped being served since the last call. Only shutdown is returned.
-  Result<void> update(const Survey& survey, const std::map<std::string, std::int64_t>& overdue_segment_bytes,
-                      std::int64_t now_ms, std::int64_t retention_interval_ms);
+  std::string_view activity() const override { return "noting deadlines"; }
+  /// Notes what has stopped being served since the last round. Only shutdown is returned.
+  Result<void> run_round(const CleanerRound& round) override;
   /// Notes the last removals once the host has shut down, while the lane waits for the cleaner's thread to end.
   void finish(std::int64_t now_ms);
   /// Returns the dead bytes of the files that are overdue. It logs them, and overdue segments, at a limited rate.
@@ -43,6 +44,7 @@ class LogErasure {
   void report_segments(std::int64_t uptime_ms);
 
   StoreAccess& access_;
+  const ShrinkingJob& shrinking_;
   bool is_loaded_ = false;
   bool has_failed_to_store_ = false;
   LogDeadlines deadlines_;

@@ -5,8 +5,10 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include "storage/cleaner/job/cleaner_job.h"
 #include "storage/cleaner/job/store_access.h"
 #include "storage/cleaner/survey/survey.h"
 #include "storage/env/hole_puncher.h"
@@ -17,11 +19,15 @@ namespace braid::storage {
 /// The last resort of a disk that is running out of space. Freeing a file takes space for a copy of its live records,
 /// which is not there. So this frees the deleted records inside segments, and inside CommitLog files that are too large
 /// for their volume, by punching holes. It does nothing while those take less than half as much as is free.
-class PunchingJob {
+class PunchingJob final : public CleanerJob {
  public:
   /// The argument must outlive this object.
   explicit PunchingJob(StoreAccess& access) : access_(access) {}
 
+  std::string_view activity() const override { return "freeing deleted records"; }
+  Result<void> run_round(const CleanerRound& round) override {
+    return run(round.survey, round.files, round.seen.has_refused, round.plan.memory.split_file);
+  }
   /// With `refuses`, the disk refuses records, and every block counts. The same holds for `split_file`, which
   /// relocation is emptying in parts, whatever its size.
   Result<void> run(const Survey& survey, std::span<const SharedFile> files, bool refuses,

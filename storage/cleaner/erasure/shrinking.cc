@@ -30,27 +30,22 @@ ShrinkingJob::Copy::Copy(StoreAccess& access, Task begun)
              partition.live_bytes(), access.segment_budget().for_shrinking(partition.configured)),
       position(span.begin) {}
 
-std::vector<SegmentDeadlines::Deadline> ShrinkingJob::update(const Survey& survey, std::int64_t now_ms,
-                                                             std::int64_t check_interval_ms) {
+Result<void> ShrinkingJob::run_round(const CleanerRound& round) {
+  const Survey& survey = round.survey;
+  const std::int64_t now_ms = round.now_ms;
+  const std::int64_t check_interval_ms = round.settings.retention_interval_ms;
   access_.set_segment_budget({check_interval_ms, std::ssize(survey)});
   std::vector<SegmentDeadlines::Deadline> deadlines = deadlines_.update(survey, now_ms, check_interval_ms);
   overdue_bytes_.clear();
   for (const SegmentDeadlines::Deadline& each : deadlines)
     if (later_by(each.at_ms, check_interval_ms) < now_ms)
       overdue_bytes_[survey[each.partition].topic_name] += each.span.dead_bytes.value_or(0);
-  return deadlines;
-}
-
-void ShrinkingJob::observe(const Survey& survey, std::int64_t now_ms, std::int64_t check_interval_ms) {
-  update(survey, now_ms, check_interval_ms);
-}
-
-void ShrinkingJob::schedule(const Survey& survey, std::int64_t now_ms, std::int64_t check_interval_ms) {
-  std::vector<SegmentDeadlines::Deadline> due = update(survey, now_ms, check_interval_ms);
-  std::erase_if(due, [&](const SegmentDeadlines::Deadline& each) { return each.at_ms > now_ms; });
-  std::ranges::stable_sort(due, {}, &SegmentDeadlines::Deadline::at_ms);
+  if (!round.checks.retention) return protocol::ok();
+  std::erase_if(deadlines, [&](const SegmentDeadlines::Deadline& each) { return each.at_ms > now_ms; });
+  std::ranges::stable_sort(deadlines, {}, &SegmentDeadlines::Deadline::at_ms);
   waiting_.clear();
-  for (const SegmentDeadlines::Deadline& each : due) waiting_.push_back({survey[each.partition], each.span});
+  for (const SegmentDeadlines::Deadline& each : deadlines) waiting_.push_back({survey[each.partition], each.span});
+  return protocol::ok();
 }
 
 std::int64_t ShrinkingJob::overdue_bytes() const {
@@ -59,16 +54,16 @@ std::int64_t ShrinkingJob::overdue_bytes() const {
   return sum;
 }
 
-Result<void> ShrinkingJob::step(std::int64_t now_ms, std::optional<PartitionId> compacted) {
+Result<void> ShrinkingJob::step(std::int64_t now_ms) {
   do {
     if (!copy_) {
       Task task = std::move(waiting_.front());
       waiting_.pop_front();
-      if (task.partition.id != compacted) TRY_DO(begin(std::move(task), now_ms));
+      if (task.partition.id != compaction_.current_partition()) TRY_DO(begin(std::move(task), now_ms));
       if (!copy_) continue;
     }
     const Result<Work> work = copy_batches();
-    if (work.has_error()) TRY_DO(access_.contain(work.error(), "erasing deleted records", copy_->partition));
+    if (work.has_error()) TRY_DO(access_.contain(work.error(), activity(), copy_->partition));
     if (work.has_value() && *work == Work::kRemains) break;
     copy_.reset();
     access_.set_shrinking(std::nullopt);

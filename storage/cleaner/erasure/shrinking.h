@@ -5,9 +5,12 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include "storage/cleaner/compaction/compaction.h"
 #include "storage/cleaner/deadlines/segment_deadlines.h"
+#include "storage/cleaner/job/cleaner_job.h"
 #include "storage/cleaner/job/store_access.h"
 #include "storage/env/sync_watch.h"
 #include "storage/relocation/relocated_writer.h"
@@ -17,18 +20,18 @@ namespace braid::storage {
 /// Erases deleted batches from segments that have reached their deadline (SegmentDeadlines). It copies the rest of such
 /// a segment into new relocated ones, which one catalog entry puts in its place, so a crash leaves the old or the new.
 /// No file is changed in place. An error is reported and confined to its partition; only shutdown is returned.
-class ShrinkingJob {
+class ShrinkingJob final : public CleanerJob {
  public:
-  /// The argument must outlive this object.
-  explicit ShrinkingJob(StoreAccess& access) : access_(access) {}
+  /// The arguments must outlive this object.
+  ShrinkingJob(StoreAccess& access, const CompactionJob& compaction) : access_(access), compaction_(compaction) {}
 
-  /// Notes new deletions. It is called in every round, and in the first one before retention has deleted anything.
-  void observe(const Survey& survey, std::int64_t now_ms, std::int64_t check_interval_ms);
-  /// Does the same after a retention check, and replaces the waiting segments with those that are due.
-  void schedule(const Survey& survey, std::int64_t now_ms, std::int64_t check_interval_ms);
-  bool has_work() const { return copy_ || !waiting_.empty(); }
-  /// Leaves `compacted` to the next check. Compaction in turn leaves out the partition that is being shrunk.
-  Result<void> step(std::int64_t now_ms, std::optional<PartitionId> compacted);
+  std::string_view activity() const override { return "erasing deleted records"; }
+  /// Notes new deletions. After a retention check, it replaces the waiting segments with those that are due.
+  Result<void> run_round(const CleanerRound& round) override;
+  bool has_work() const override { return copy_ || !waiting_.empty(); }
+  /// Leaves the partition that is being compacted to the next check. Compaction in turn leaves out the one being
+  /// shrunk.
+  Result<void> step(std::int64_t now_ms) override;
 
   /// The deleted bytes in segments that were more than one check past their deadline in the latest round.
   std::int64_t overdue_bytes() const;
@@ -53,14 +56,13 @@ class ShrinkingJob {
     Offset position;
   };
 
-  std::vector<SegmentDeadlines::Deadline> update(const Survey& survey, std::int64_t now_ms,
-                                                 std::int64_t check_interval_ms);
   Result<void> begin(Task task, std::int64_t now_ms);
   Result<Work> copy_batches();
   /// On the lane.
   Result<LogPosition> commit(const std::vector<RelocatedSegment>& written);
 
   StoreAccess& access_;
+  const CompactionJob& compaction_;
   SegmentDeadlines deadlines_;
   std::deque<Task> waiting_;  // earliest deadline first
   std::optional<Copy> copy_;

@@ -44,6 +44,25 @@ Result<ScanStep> visit_batches(const ReadBatches& found, const StoreAccess::Visi
 
 bool is_shutdown(const boost::system::error_code& error) { return error == boost::system::errc::operation_canceled; }
 
+Result<void> StoreAccess::update_shared_files(std::vector<SharedFile>& files) {
+  const LayoutSpace& layout = store_.layout();
+  const std::vector<SharedFile> known = std::exchange(files, {});
+  std::vector<SharedFile> current;
+  TRY_DO(host_.on_lane([&] { current = layout.shared_files(); }));
+  Result<void> outcome = protocol::ok();
+  for (const SharedFile& file : current) {
+    const auto before = std::ranges::lower_bound(known, file.position, {}, &SharedFile::position);
+    const bool is_known = before != known.end() && before->position == file.position && !before->active;
+    const Result<SharedFile> loaded = file.active ? file : is_known ? *before : layout.load(file);
+    if (loaded.has_value()) {
+      files.emplace_back(*loaded).living = file.living;
+    } else if (!is_missing(loaded.error())) {  // a missing one has just been freed
+      outcome = loaded.error();
+    }
+  }
+  return outcome;
+}
+
 Result<Survey> StoreAccess::survey(std::span<const SharedFile> files, std::span<const LogPosition> wanted) {
   std::vector<PartitionId> ids;
   TRY_DO(host_.on_lane([&] { ids = store_.layout().store().partitions(); }));
@@ -286,6 +305,14 @@ Result<void> StoreAccess::contain(const Result<void>& outcome, std::string_view 
     cause += " in " + damage->path + " at position " + std::to_string(damage->position);
   host_.report(CleanerHost::Severity::kError,
                std::string(activity) + " of " + partition.name() + " failed and will be retried: " + cause);
+  return protocol::ok();
+}
+
+Result<void> StoreAccess::contain(const Result<void>& outcome, std::string_view activity) {
+  if (outcome.has_value() || is_shutdown(outcome.error())) return outcome;
+  ++counters_.errors;
+  host_.report(CleanerHost::Severity::kError,
+               std::string(activity) + " failed and will be retried: " + outcome.error().message());
   return protocol::ok();
 }
 

@@ -13,6 +13,7 @@
 #include "protocol/base/clock.h"
 #include "protocol/records/record_batch.h"
 #include "storage/cleaner/deadlines/segment_deadlines.h"
+#include "storage/cleaner/job/blocked_compactions.h"
 #include "storage/cleaner/job/cleaner_host.h"
 #include "storage/cleaner/plan/relocation_plan.h"
 #include "storage/cleaner/survey/survey.h"
@@ -51,7 +52,10 @@ class StoreAccess {
   RelocatingStore& store() { return store_; }
   CleanerHost& host() { return host_; }
   CleanerCounters& counters() { return counters_; }
+  BlockedCompactions& blocked_compactions() { return blocked_compactions_; }
 
+  /// Brings a list of the CommitLog files up to date. A file that cannot be measured is left out, with an error.
+  Result<void> update_shared_files(std::vector<SharedFile>& files);
   /// All partitions, including the catalog. Until the next survey, spans are merged as choose_listed_files() decides
   /// for these files. Without files, none are merged.
   Result<Survey> survey(std::span<const SharedFile> files = {}, std::span<const LogPosition> wanted = {});
@@ -109,6 +113,8 @@ class StoreAccess {
   bool is_throttled() const;
   Result<void> pause_for_throttle();
 
+  /// Reports and counts an error. Only shutdown is returned.
+  Result<void> contain(const Result<void>& outcome, std::string_view activity);
   /// Confines an error to its partition: reports it unless a concurrent deletion caused it. Only shutdown is returned.
   Result<void> contain(const Result<void>& outcome, std::string_view activity, const SurveyedPartition& partition);
   /// The partition's directory may get files that are never committed. Returns false if it may have some already.
@@ -133,6 +139,7 @@ class StoreAccess {
   CleanerHost& host_;
   const protocol::Clock& clock_;
   CleanerCounters counters_;
+  BlockedCompactions blocked_compactions_{clock_};
   std::set<PartitionKey> unswept_;
   std::optional<PartitionKey> writing_;
   std::optional<PartitionKey> shrinking_;

@@ -1,4 +1,4 @@
-// The planner and the deadlines over simulated months of random traffic, retention and disk sizes.
+// The schedule, the planner and the deadlines over simulated months of random traffic, retention and disk sizes.
 #include "storage/cleaner/plan/planner.h"
 
 #include <gtest/gtest.h>
@@ -16,6 +16,7 @@
 
 #include "storage/cleaner/deadlines/log_deadlines.h"
 #include "storage/cleaner/limits.h"
+#include "storage/cleaner/plan/cleaner_schedule.h"
 #include "storage/env/split_mix.h"
 #include "storage/testing/random_seed.h"
 #include "storage/testing/simulated_log.h"
@@ -46,23 +47,18 @@ class Simulation {
  public:
   Simulation(std::uint64_t seed, const Workload& workload) : random_(seed), workload_(workload) {
     for (int i = 0; i < 6; ++i) create_topic();
+    start_cleaner();
   }
 
   void run(int days) {
     for (const std::int64_t end_ms = now_ms_ + days * kDayMs; now_ms_ < end_ms && !testing::Test::HasFailure();) {
       if (now_ms_ >= traffic_ms_) act_as_clients();
-      if (now_ms_ >= std::min(checked_ms_ + kCheckMs, plan_.next_retention_ms)) apply_retention();
-      log_.free_dead_files();
-      run_round();
-      segments_.update(now_ms_, false);
-      log_.free_dead_files();
-      const bool follows_up = plan_.rolls || !plan_.boundaries.empty();
-      if (!follows_up) expect_space_bound();
-      // After a refusal, the real cleaner plans at every tick.
-      const std::int64_t recovery_ms = plan_.memory.refused_at_ms ? now_ms_ + kReclaimingPauseMs : INT64_MAX;
-      const std::int64_t next_ms =
-          std::min({traffic_ms_, checked_ms_ + kCheckMs, plan_.next_plan_ms, plan_.next_retention_ms, recovery_ms});
-      now_ms_ = std::max(now_ms_ + 1000, follows_up ? 0 : next_ms);
+      const CleanerSchedule::Observation seen = observe();
+      has_refused_ = false;
+      if (const auto checks = schedule_.begin_round(seen, plan_)) run_round(seen, *checks);
+      // The ticks at which nothing is due are skipped.
+      const std::int64_t idle_ms = std::min(traffic_ms_ - now_ms_, schedule_.idle_ms(observe(), plan_));
+      now_ms_ += std::max(schedule_.tick_interval_ms(), idle_ms);
       expect_erased_in_time();
     }
   }
@@ -114,6 +110,7 @@ class Simulation {
   }
 
   void delete_something() {
+    ++deletions_;
     const auto chosen = log_.partitions.begin() + below(std::ssize(log_.partitions));
     Partition& partition = *chosen;
     const std::int64_t kind = below(3);
@@ -137,8 +134,19 @@ class Simulation {
     drops_.clear();
     log_.spares.clear();
     deadlines_ = LogDeadlines::decode(stored_.bytes()).value();
-    plan_ = {};
     segments_.crash();
+    start_cleaner();
+  }
+
+  void start_cleaner() {
+    plan_ = {};
+    schedule_ = {};
+    schedule_.configure({.retention_interval_ms = kCheckMs, .backoff_ms = INT64_MAX});
+  }
+
+  CleanerSchedule::Observation observe() const {
+    return {now_ms_,     now_ms_, {appended_, 16 * kMiB}, deletions_, workload_.disk_bytes - log_.used_bytes(),
+            has_refused_};
   }
 
   void stop_serving(const Partition& partition, std::int64_t offset, std::int64_t since_ms) {
@@ -156,7 +164,6 @@ class Simulation {
   }
 
   void apply_retention() {
-    checked_ms_ = now_ms_;
     for (Partition& partition : log_.partitions) {
       const CleaningPolicy& policy = partition.policy;
       while (policy.retention_ms >= 0 && partition.start < partition.end() &&
@@ -196,7 +203,9 @@ class Simulation {
     deadlines_.note_stored();
   }
 
-  void run_round() {
+  void run_round(const CleanerSchedule::Observation& seen, const CleanerSchedule::Checks& checks) {
+    if (checks.retention) apply_retention();
+    log_.free_dead_files();
     const Survey survey = log_.survey();
     update_deadlines(survey);
     const std::vector<FileUse> files = measure_files(survey, log_.files);
@@ -207,17 +216,17 @@ class Simulation {
                                .files = files,
                                .spares = log_.spares,
                                .active_since_ms = deadlines_.active_since_ms(),
-                               .tail_bytes = 16 * kMiB,
+                               .tail_bytes = seen.traffic.tail_bytes,
                                .appended = appended_,
                                .disk = {.eager = available_bytes < workload_.disk_bytes / 5,
                                         .available_bytes = available_bytes,
                                         .total_bytes = workload_.disk_bytes},
                                .resuming_bytes = kReserveBytes,
-                               .has_refused = std::exchange(has_refused_, false),
+                               .has_refused = seen.has_refused,
                                .now_ms = now_ms_,
                                .uptime_ms = now_ms_,
                                .retention_interval_ms = kCheckMs,
-                               .retention_checked_ms = checked_ms_};
+                               .retention_checked_ms = checks.retention_checked_ms};
     plan_ = plan_cleaning(state, std::move(plan_.memory));
     std::int64_t bytes = 0;
     for (const auto& [index, boundary] : plan_.boundaries) {
@@ -233,6 +242,10 @@ class Simulation {
     }
     if (plan_.discards_spares) log_.discard_pool();
     if (plan_.rolls) log_.roll(now_ms_);
+    segments_.update(now_ms_, false);
+    log_.free_dead_files();
+    if (bytes > 0) schedule_.request_round();
+    if (bytes == 0 && !plan_.rolls) expect_space_bound();
   }
 
   /// Where space is short, erasure may be late, but the broker has to know.
@@ -273,12 +286,13 @@ class Simulation {
   LogDeadlines deadlines_;
   NumberList stored_;
   DroppedRecords drops_;
+  CleanerSchedule schedule_;
   Plan plan_;
   AppendedBytes appended_;
   std::uint32_t topics_ = 0;
   std::int64_t busy_bytes_ = 30 * kMiB;
   std::int64_t traffic_ms_ = now_ms_ + 1;  // the first round precedes it
-  std::int64_t checked_ms_ = 0;
+  std::uint64_t deletions_ = 0;
   std::int64_t short_at_ms_ = 0;
   bool has_refused_ = false;
 };
@@ -357,133 +371,6 @@ TEST(PlannerSimulation, ShrinksInsteadOfExceedingTheShareOfSegments) {
   EXPECT_GT(simulation.recopied_bytes(), 0);
   EXPECT_LE(simulation.recopied_bytes(), 2 * simulation.moved_bytes);
   EXPECT_LE(simulation.segments_max, 64);
-}
-
-TEST(Planner, LooksOnlyAtTheFilesThatHaveChanged) {
-  std::int64_t now_ms = 1'700'000'000'000;
-  SimulatedLog log(kFileBytes, now_ms);
-  log.partitions = {{1, {.retention_ms = kHourMs}, 64'000}, {2, {.retention_ms = 20 * kDayMs}, 64'000}};
-  for (int file = 0; file < 500; ++file) {
-    log.append(log.partitions[0], kFileBytes / 4 * 3, now_ms);
-    log.append(log.partitions[1], kFileBytes / 8, now_ms);
-    log.append(log.partitions[1], kFileBytes / 8, now_ms);
-  }
-  log.partitions[0].start = log.partitions[0].boundary = 500;
-  now_ms += 15 * kDayMs;
-  Plan plan;
-  const auto examined_files = [&] {
-    const Survey survey = log.survey();
-    const std::vector<FileUse> files = measure_files(survey, log.files);
-    const std::map<LogPosition, std::int64_t> deadlines;
-    plan = plan_cleaning({.survey = survey, .deadlines = deadlines, .files = files, .now_ms = ++now_ms}, plan.memory);
-    return plan.examined_files;
-  };
-  EXPECT_EQ(examined_files(), 499) << "all are mostly dead, and wait for the rest to expire";
-  EXPECT_EQ(examined_files(), 0);
-  log.partitions[1].start = log.partitions[1].boundary = 1;
-  EXPECT_EQ(examined_files(), 1);
-  log.partitions[1].policy.retention_ms = -1;
-  EXPECT_LT(examined_files(), 40) << "no more than one plan can move";
-  EXPECT_FALSE(plan.boundaries.empty());
-}
-
-TEST(Planner, RewritesTheInternalTopicsForEachNewFileOnlyIfOtherRecordsFilledIt) {
-  struct Case {
-    std::int64_t internal_bytes;
-    std::int64_t bytes_per_second;
-    bool deletes_in_active_file;
-    int rewrites;
-  };
-  constexpr std::int64_t kStartMs = 1'700'000'000'000;
-  constexpr int kSeconds = 60;
-  constexpr std::int64_t kPauseMs = 20'000;
-  // In the last case, the second rewrite follows the one roll that erasure asks for.
-  for (const Case& each : {Case{kMiB, kFileBytes, false, kSeconds}, Case{kFileBytes, kFileBytes, false, 8},
-                           Case{kFileBytes, 0, false, 3}, Case{kFileBytes, 0, true, 4}}) {
-    Plan plan;
-    int rewrites = 0;
-    for (int second = 0; second < kSeconds; ++second) {
-      std::vector<FileUse> files(2);
-      files[0].file.position = LogPosition{second * kFileBytes};
-      files[0].file.bytes = kFileBytes;
-      files[0].internal_bytes = each.internal_bytes;
-      files[0].user_bytes = kFileBytes - each.internal_bytes;
-      files[1].file.position = LogPosition{(second + 1) * kFileBytes};
-      files[1].file.active = true;
-      std::map<LogPosition, std::int64_t> deadlines{{files[0].file.position, kStartMs}};
-      if (each.deletes_in_active_file && second == 0) deadlines[files[1].file.position] = kStartMs;
-      const Survey survey;
-      const std::int64_t uptime_ms = std::int64_t{1000} * second;
-      plan = plan_cleaning({.survey = survey,
-                            .deadlines = deadlines,
-                            .files = files,
-                            .appended = {second * each.bytes_per_second},
-                            .now_ms = kStartMs + uptime_ms,
-                            .uptime_ms = uptime_ms,
-                            .retention_interval_ms = 2 * kPauseMs},
-                           plan.memory);
-      rewrites += plan.rewrites_internal_topics ? 1 : 0;
-    }
-    EXPECT_EQ(rewrites, each.rewrites) << each.internal_bytes << " bytes, " << each.bytes_per_second << " a second";
-  }
-}
-
-/// A file that only internal records keep, and the active file.
-std::vector<FileUse> internally_pinned_file(std::int64_t number, std::int64_t internal_bytes) {
-  std::vector<FileUse> files(2);
-  files[0].file.position = LogPosition{number * kFileBytes};
-  files[0].file.bytes = kFileBytes;
-  files[0].internal_bytes = internal_bytes;
-  files[1].file.position = LogPosition{(number + 1) * kFileBytes};
-  files[1].file.active = true;
-  return files;
-}
-
-TEST(Planner, PausesTheRewritesThatDoNotFreeTheirFileUnlessRecordsAreRefused) {
-  const auto rewrites_in_100_seconds = [](bool is_freed, bool refuses) {
-    Plan plan;
-    int rewrites = 0;
-    for (std::int64_t second = 0; second < 100; ++second) {
-      const std::vector<FileUse> files = internally_pinned_file(is_freed ? second / 3 : 0, kMiB);
-      const std::map<LogPosition, std::int64_t> deadlines;
-      const Survey survey;
-      plan = plan_cleaning({.survey = survey,
-                            .deadlines = deadlines,
-                            .files = files,
-                            .has_refused = refuses,
-                            .now_ms = 1000 * second,
-                            .uptime_ms = 1000 * second},
-                           plan.memory);
-      rewrites += plan.rewrites_internal_topics ? 1 : 0;
-    }
-    return rewrites;
-  };
-  EXPECT_EQ(rewrites_in_100_seconds(false, false), 8 + 3);
-  EXPECT_EQ(rewrites_in_100_seconds(true, false), 100);
-  EXPECT_EQ(rewrites_in_100_seconds(false, true), 100);
-}
-
-TEST(Planner, PlansTheSecondRewriteOfAnOverdueFileForTheEndOfThePause) {
-  constexpr std::int64_t kNowMs = 1'700'000'000'000;
-  constexpr std::int64_t kPauseMs = 20'000;
-  const std::vector<FileUse> files = internally_pinned_file(0, kFileBytes);
-  const std::map<LogPosition, std::int64_t> deadlines{{files[0].file.position, kNowMs - 60'000}};
-  const Survey survey;
-  const auto plan_after = [&](std::int64_t elapsed_ms, const PlannerMemory& memory) {
-    return plan_cleaning({.survey = survey,
-                          .deadlines = deadlines,
-                          .files = files,
-                          .now_ms = kNowMs + elapsed_ms,
-                          .uptime_ms = kPauseMs + elapsed_ms,
-                          .retention_interval_ms = 2 * kPauseMs},
-                         memory);
-  };
-  const Plan first = plan_after(0, {});
-  ASSERT_TRUE(first.rewrites_internal_topics);
-  const Plan second = plan_after(1000, first.memory);
-  EXPECT_FALSE(second.rewrites_internal_topics);
-  EXPECT_EQ(second.next_plan_ms, kNowMs + kPauseMs);
-  EXPECT_TRUE(plan_after(kPauseMs, second.memory).rewrites_internal_topics);
 }
 
 }  // namespace planner_test

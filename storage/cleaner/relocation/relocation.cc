@@ -10,12 +10,13 @@
 
 namespace braid::storage {
 
-void RelocationJob::schedule(const Survey& survey, const Boundaries& boundaries, std::int64_t bytes_max) {
+void RelocationJob::schedule(const Survey& survey, const Plan& plan) {
   cancel();
-  bytes_left_ = bytes_max;
+  bytes_left_ = plan.moved_bytes_max;
+  needs_reserve_ = plan.needs_reserve;
   for (std::size_t index = 0; index < survey.size(); ++index) {
     const SurveyedPartition& partition = survey[index];
-    if (const auto planned = boundaries.find(index); planned != boundaries.end()) {
+    if (const auto planned = plan.boundaries.find(index); planned != plan.boundaries.end()) {
       planned_.put(partition);
       targets_[partition.id] = {planned->second, 1 + partition.unmoved_bytes(planned->second)};
     } else if (partition.policy.relocate_after_ms >= 0 && partition.is_in_shared_files()) {
@@ -24,26 +25,29 @@ void RelocationJob::schedule(const Survey& survey, const Boundaries& boundaries,
   }
 }
 
-Result<void> RelocationJob::step(std::int64_t now_ms, std::optional<PartitionId> excluded) {
+Result<void> RelocationJob::step(std::int64_t now_ms) {
+  // The store restores its reserve as soon as there is room, even if the running moves count on that space.
+  if (needs_reserve_ && access_.disk_pressure().available_bytes < access_.range_bytes() + kRelocationSlackBytes)
+    TRY_DO(access_.contain(access_.store().layout().release_reserve(), activity()));
   const bool is_planned = has_planned_work();
-  if (is_planned && sweep_.empty()) TRY_DO(begin_sweep(excluded));
+  if (is_planned && sweep_.empty()) TRY_DO(begin_sweep());
   while (!scans_.empty() && held_bytes() < held_bytes_max_) {
     TRY_DO(read_further());
     if (access_.step_is_over()) return protocol::ok();
   }
   RelocationRun run(access_, now_ms);
-  TRY_DO(is_planned ? copy_fullest(run, excluded) : copy_by_age(run, excluded));
+  TRY_DO(is_planned ? copy_fullest(run) : copy_by_age(run));
   const Result<void> committed = run.commit();
   if (std::exchange(found_disk_full_, false) || committed.has_error()) cancel();
   return committed;
 }
 
-Result<void> RelocationJob::begin_sweep(std::optional<PartitionId> excluded) {
+Result<void> RelocationJob::begin_sweep() {
   std::vector<PartitionMove*> moves;
   sweep_bytes_ = 0;
   while (!planned_.empty() && moves.size() < kSweptPartitionsMax) {
     SurveyedPartition partition = planned_.take();
-    if (partition.id == excluded) continue;
+    if (partition.id == compaction_.moved_partition()) continue;
     const Target& target = targets_.at(partition.id);
     sweep_bytes_ += target.bytes;
     moves.push_back(&sweep_.emplace_back(PartitionMove{std::move(partition), target.boundary}));
@@ -110,7 +114,7 @@ Result<Work> RelocationJob::copy(RelocationRun& run, PartitionMove& move) {
   return Work::kDone;
 }
 
-Result<void> RelocationJob::copy_fullest(RelocationRun& run, std::optional<PartitionId> excluded) {
+Result<void> RelocationJob::copy_fullest(RelocationRun& run) {
   sweep_.sort([](const PartitionMove& left, const PartitionMove& right) { return left.held_bytes > right.held_bytes; });
   std::int64_t left_bytes = held_bytes();
   auto move = sweep_.begin();
@@ -118,7 +122,7 @@ Result<void> RelocationJob::copy_fullest(RelocationRun& run, std::optional<Parti
     if (!scans_.empty() && left_bytes < held_bytes_max_) break;
     left_bytes -= move->held_bytes;
     Work work = Work::kDone;
-    if (move->partition.id == excluded) {
+    if (move->partition.id == compaction_.moved_partition()) {
       move->is_readable = false;
     } else {
       TRY(work, copy(run, *move));
@@ -132,10 +136,10 @@ Result<void> RelocationJob::copy_fullest(RelocationRun& run, std::optional<Parti
   return protocol::ok();
 }
 
-Result<void> RelocationJob::copy_by_age(RelocationRun& run, std::optional<PartitionId> excluded) {
+Result<void> RelocationJob::copy_by_age(RelocationRun& run) {
   for (std::size_t count = 0; count < kRelocatedPerCommit && !by_age_.empty(); ++count) {
     PartitionMove move{by_age_.take()};
-    if (move.partition.id == excluded) continue;
+    if (move.partition.id == compaction_.moved_partition()) continue;
     TRY(const Work work, copy(run, move));
     if (work == Work::kRemains) by_age_.put(move.partition);
     if (work == Work::kRemains || found_disk_full_ || access_.step_is_over()) break;

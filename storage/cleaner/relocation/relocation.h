@@ -3,10 +3,12 @@
 #include <cstdint>
 #include <list>
 #include <map>
-#include <optional>
+#include <string_view>
 #include <utility>
 #include <vector>
 
+#include "storage/cleaner/compaction/compaction.h"
+#include "storage/cleaner/job/cleaner_job.h"
 #include "storage/cleaner/job/partition_queue.h"
 #include "storage/cleaner/job/store_access.h"
 #include "storage/cleaner/plan/relocation_plan.h"
@@ -19,18 +21,19 @@ namespace braid::storage {
 ///
 /// Planned records move in a sweep, which reads the log once, in position order, for all partitions together. It holds
 /// their batches in memory. Whenever that is full, it writes the partitions that hold the most, each in one piece.
-class RelocationJob {
+class RelocationJob final : public CleanerJob {
  public:
-  /// The argument must outlive this object.
-  explicit RelocationJob(StoreAccess& access) : access_(access) {}
+  /// The arguments must outlive this object.
+  RelocationJob(StoreAccess& access, const CompactionJob& compaction) : access_(access), compaction_(compaction) {}
 
-  /// Replaces the remaining work. The planned moves end early once they have read about `bytes_max`.
-  void schedule(const Survey& survey, const Boundaries& boundaries, std::int64_t bytes_max);
-  bool has_work() const { return has_planned_work() || !by_age_.empty(); }
+  std::string_view activity() const override { return "relocation"; }
+  /// Replaces the remaining work with the moves of the plan.
+  void schedule(const Survey& survey, const Plan& plan);
+  bool has_work() const override { return has_planned_work() || !by_age_.empty(); }
   /// A file is freed only when all its planned moves are done, so a plan is completed before it is replaced.
   bool has_planned_work() const { return !planned_.empty() || !sweep_.empty(); }
-  /// Leaves out `excluded` until the next plan. After an error, the remaining work is dropped.
-  Result<void> step(std::int64_t now_ms, std::optional<PartitionId> excluded);
+  /// Leaves out the partition that compaction is moving, until the next plan. An error drops the remaining work.
+  Result<void> step(std::int64_t now_ms) override;
   /// The partitions that could not be read or written since the last call.
   std::vector<PartitionId> take_failed() { return std::exchange(failed_, {}); }
 
@@ -40,16 +43,17 @@ class RelocationJob {
     std::int64_t bytes = 0;
   };
 
-  Result<void> begin_sweep(std::optional<PartitionId> excluded);
+  Result<void> begin_sweep();
   void begin_reading(PartitionMove& move);
   std::int64_t held_bytes() const;
   Result<void> read_further();
   Result<Work> copy(RelocationRun& run, PartitionMove& move);
-  Result<void> copy_fullest(RelocationRun& run, std::optional<PartitionId> excluded);
-  Result<void> copy_by_age(RelocationRun& run, std::optional<PartitionId> excluded);
+  Result<void> copy_fullest(RelocationRun& run);
+  Result<void> copy_by_age(RelocationRun& run);
   void cancel();
 
   StoreAccess& access_;
+  const CompactionJob& compaction_;
   PartitionQueue planned_;
   std::map<PartitionId, Target> targets_;  // of planned_ and sweep_
   std::list<PartitionMove> sweep_;
@@ -57,6 +61,7 @@ class RelocationJob {
   std::int64_t sweep_bytes_ = 0;               // planned for sweep_
   std::int64_t held_bytes_max_ = 0;
   std::int64_t bytes_left_ = 0;  // that the planned moves may still read
+  bool needs_reserve_ = false;
   bool found_disk_full_ = false;
   PartitionQueue by_age_;
   std::vector<PartitionId> failed_;

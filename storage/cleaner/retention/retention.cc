@@ -55,6 +55,12 @@ struct Retention::Search {
   std::unique_ptr<SpanIndex> index = {};
 };
 
+Result<void> Retention::run_round(const CleanerRound& round) {
+  if (round.checks.retention || round.checks.compaction)
+    TRY_DO(access_.contain(mark_ages(round.survey, round.latest_ms), activity()));
+  return round.checks.retention ? expire(round.survey, round.now_ms) : protocol::ok();
+}
+
 void Retention::elapsed(std::int64_t duration_ms) {
   allowance_bytes_ = std::min(allowance_bytes_ + duration_ms * kMeasuringBytesPerMs, kMeasuringBytesMax);
 }

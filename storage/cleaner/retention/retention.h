@@ -4,9 +4,11 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <string_view>
 #include <unordered_map>
 #include <vector>
 
+#include "storage/cleaner/job/cleaner_job.h"
 #include "storage/cleaner/job/store_access.h"
 #include "storage/cleaner/limits.h"
 #include "storage/cleaner/retention/deletion_log.h"
@@ -15,19 +17,18 @@ namespace braid::storage {
 
 /// Moves log starts by retention.ms and retention.bytes, and keeps partition sizes up to date. Both come from the
 /// indexes, and a check always completes. Every call updates the survey.
-class Retention {
+class Retention final : public CleanerJob {
  public:
   explicit Retention(StoreAccess& access) : access_(access) {}
 
+  std::string_view activity() const override { return "retention"; }
+  Result<void> run_round(const CleanerRound& round) override;
   /// Adds to the allowance of measure().
   void elapsed(std::int64_t duration_ms);
   /// Finds the size of spans that were cut by DeleteRecords or before a restart. Sizes that retention.bytes depends on
   /// are found at once, and the others within the allowance.
   Result<void> measure(Survey& survey, std::int64_t now_ms);
-  /// Records that batches without a timestamp, or with one after `now_ms`, exist now, for the sake of a restart.
-  Result<void> mark_ages(Survey& survey, std::int64_t now_ms);
-  Result<void> expire(Survey& survey, std::int64_t now_ms);
-  /// True if expire() would delete the partition's first batch, or if that cannot be read.
+  /// True if retention would delete the partition's first batch, or if that cannot be read.
   bool would_expire(const SurveyedPartition& partition, std::int64_t now_ms);
 
  private:
@@ -41,6 +42,9 @@ class Retention {
     Span batch;
   };
 
+  /// Records that batches without a timestamp, or with one after `now_ms`, exist now, for the sake of a restart.
+  Result<void> mark_ages(Survey& survey, std::int64_t now_ms);
+  Result<void> expire(Survey& survey, std::int64_t now_ms);
   Result<void> measure_span(Measurement& measurement, std::vector<StoreAccess::JointScan>& scans);
   /// Continues the searches in the spans that they have reached. Returns those that have reached a further one.
   Result<std::vector<Search*>> advance(const std::vector<Search*>& searches);

@@ -1,0 +1,63 @@
+#include "storage/cleaner/plan/cleaner_schedule.h"
+
+#include <algorithm>
+
+#include "storage/cleaner/limits.h"
+
+namespace braid::storage {
+namespace {
+
+std::int64_t wait_until(std::int64_t due_ms, std::int64_t now_ms) {
+  return due_ms == INT64_MAX ? INT64_MAX : std::max(due_ms, now_ms) - now_ms;
+}
+
+}  // namespace
+
+std::int64_t CleanerSchedule::tick_interval_ms() const {
+  return std::clamp(std::min(settings_.retention_interval_ms, settings_.backoff_ms), kCleanerTickMsMin, kCleanerTickMs);
+}
+
+bool CleanerSchedule::is_urgent(const Traffic& traffic, const Plan& plan) const {
+  return traffic.appended.all >= urgent_retention_bytes_ ||
+         (!traffic.is_relocating && is_scatter_due(plan.memory, traffic.appended, traffic.tail_bytes));
+}
+
+// Nothing shortens the initial delay, in which an operator can still correct a topic's retention.
+std::int64_t CleanerSchedule::until_retention_ms(const Observation& seen, const Plan& plan) const {
+  if (!retention_at_ms_)
+    return wait_until(std::min(settings_.initial_delay_ms, settings_.retention_interval_ms), seen.uptime_ms);
+  if (seen.has_refused || seen.traffic.appended.all >= urgent_retention_bytes_) return 0;
+  return std::min(wait_until(later_by(*retention_at_ms_, settings_.retention_interval_ms), seen.uptime_ms),
+                  wait_until(plan.next_retention_ms, seen.now_ms));
+}
+
+std::int64_t CleanerSchedule::until_compaction_ms(const Observation& seen) const {
+  return wait_until(later_by(compaction_at_ms_, settings_.backoff_ms), seen.uptime_ms);
+}
+
+std::int64_t CleanerSchedule::idle_ms(const Observation& seen, const Plan& plan) const {
+  const bool is_recovering = seen.has_refused || plan.memory.refused_at_ms.has_value();
+  if (is_requested_ || plan.rolls || seen.deletions != deletions_ || is_recovering || is_urgent(seen.traffic, plan))
+    return 0;
+  return std::min(
+      {until_retention_ms(seen, plan), until_compaction_ms(seen), wait_until(plan.next_plan_ms, seen.now_ms)});
+}
+
+std::optional<CleanerSchedule::Checks> CleanerSchedule::begin_round(const Observation& seen, const Plan& plan) {
+  if (idle_ms(seen, plan) > 0) return std::nullopt;
+  is_requested_ = false;
+  deletions_ = seen.deletions;
+  latest_.disk_full = seen.has_refused || (latest_.disk_full && !latest_.compaction);
+  latest_.compaction = until_compaction_ms(seen) == 0;
+  latest_.retention = until_retention_ms(seen, plan) == 0;
+  if (latest_.compaction) compaction_at_ms_ = seen.uptime_ms;
+  if (latest_.retention) {
+    retention_at_ms_ = seen.uptime_ms;
+    latest_.retention_checked_ms = seen.now_ms;
+    urgent_retention_bytes_ =
+        seen.traffic.appended.all + std::max(seen.available_bytes / kRetentionChecksPerFreeSpace, kUrgentRollBytesMin);
+  }
+  return latest_;
+}
+
+}  // namespace braid::storage

@@ -1,0 +1,149 @@
+// Single rules of the planner.
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "storage/cleaner/plan/planner.h"
+#include "storage/testing/simulated_log.h"
+
+namespace braid::storage {
+namespace {
+namespace planner_rules_test {
+
+constexpr std::int64_t kMiB = 1 << 20;
+constexpr std::int64_t kHourMs = 3'600'000;
+constexpr std::int64_t kDayMs = 24 * kHourMs;
+constexpr std::int64_t kFileBytes = 256 * kMiB;
+
+TEST(Planner, LooksOnlyAtTheFilesThatHaveChanged) {
+  std::int64_t now_ms = 1'700'000'000'000;
+  SimulatedLog log(kFileBytes, now_ms);
+  log.partitions = {{1, {.retention_ms = kHourMs}, 64'000}, {2, {.retention_ms = 20 * kDayMs}, 64'000}};
+  for (int file = 0; file < 500; ++file) {
+    log.append(log.partitions[0], kFileBytes / 4 * 3, now_ms);
+    log.append(log.partitions[1], kFileBytes / 8, now_ms);
+    log.append(log.partitions[1], kFileBytes / 8, now_ms);
+  }
+  log.partitions[0].start = log.partitions[0].boundary = 500;
+  now_ms += 15 * kDayMs;
+  Plan plan;
+  const auto examined_files = [&] {
+    const Survey survey = log.survey();
+    const std::vector<FileUse> files = measure_files(survey, log.files);
+    const std::map<LogPosition, std::int64_t> deadlines;
+    plan = plan_cleaning({.survey = survey, .deadlines = deadlines, .files = files, .now_ms = ++now_ms}, plan.memory);
+    return plan.examined_files;
+  };
+  EXPECT_EQ(examined_files(), 499) << "all are mostly dead, and wait for the rest to expire";
+  EXPECT_EQ(examined_files(), 0);
+  log.partitions[1].start = log.partitions[1].boundary = 1;
+  EXPECT_EQ(examined_files(), 1);
+  log.partitions[1].policy.retention_ms = -1;
+  EXPECT_LT(examined_files(), 40) << "no more than one plan can move";
+  EXPECT_FALSE(plan.boundaries.empty());
+}
+
+TEST(Planner, RewritesTheInternalTopicsForEachNewFileOnlyIfOtherRecordsFilledIt) {
+  struct Case {
+    std::int64_t internal_bytes;
+    std::int64_t bytes_per_second;
+    bool deletes_in_active_file;
+    int rewrites;
+  };
+  constexpr std::int64_t kStartMs = 1'700'000'000'000;
+  constexpr int kSeconds = 60;
+  constexpr std::int64_t kPauseMs = 20'000;
+  // In the last case, the second rewrite follows the one roll that erasure asks for.
+  for (const Case& each : {Case{kMiB, kFileBytes, false, kSeconds}, Case{kFileBytes, kFileBytes, false, 8},
+                           Case{kFileBytes, 0, false, 3}, Case{kFileBytes, 0, true, 4}}) {
+    Plan plan;
+    int rewrites = 0;
+    for (int second = 0; second < kSeconds; ++second) {
+      std::vector<FileUse> files(2);
+      files[0].file.position = LogPosition{second * kFileBytes};
+      files[0].file.bytes = kFileBytes;
+      files[0].internal_bytes = each.internal_bytes;
+      files[0].user_bytes = kFileBytes - each.internal_bytes;
+      files[1].file.position = LogPosition{(second + 1) * kFileBytes};
+      files[1].file.active = true;
+      std::map<LogPosition, std::int64_t> deadlines{{files[0].file.position, kStartMs}};
+      if (each.deletes_in_active_file && second == 0) deadlines[files[1].file.position] = kStartMs;
+      const Survey survey;
+      const std::int64_t uptime_ms = std::int64_t{1000} * second;
+      plan = plan_cleaning({.survey = survey,
+                            .deadlines = deadlines,
+                            .files = files,
+                            .appended = {second * each.bytes_per_second},
+                            .now_ms = kStartMs + uptime_ms,
+                            .uptime_ms = uptime_ms,
+                            .retention_interval_ms = 2 * kPauseMs},
+                           plan.memory);
+      rewrites += plan.rewrites_internal_topics ? 1 : 0;
+    }
+    EXPECT_EQ(rewrites, each.rewrites) << each.internal_bytes << " bytes, " << each.bytes_per_second << " a second";
+  }
+}
+
+/// A file that only internal records keep, and the active file.
+std::vector<FileUse> internally_pinned_file(std::int64_t number, std::int64_t internal_bytes) {
+  std::vector<FileUse> files(2);
+  files[0].file.position = LogPosition{number * kFileBytes};
+  files[0].file.bytes = kFileBytes;
+  files[0].internal_bytes = internal_bytes;
+  files[1].file.position = LogPosition{(number + 1) * kFileBytes};
+  files[1].file.active = true;
+  return files;
+}
+
+TEST(Planner, PausesTheRewritesThatDoNotFreeTheirFileUnlessRecordsAreRefused) {
+  const auto rewrites_in_100_seconds = [](bool is_freed, bool refuses) {
+    Plan plan;
+    int rewrites = 0;
+    for (std::int64_t second = 0; second < 100; ++second) {
+      const std::vector<FileUse> files = internally_pinned_file(is_freed ? second / 3 : 0, kMiB);
+      const std::map<LogPosition, std::int64_t> deadlines;
+      const Survey survey;
+      plan = plan_cleaning({.survey = survey,
+                            .deadlines = deadlines,
+                            .files = files,
+                            .has_refused = refuses,
+                            .now_ms = 1000 * second,
+                            .uptime_ms = 1000 * second},
+                           plan.memory);
+      rewrites += plan.rewrites_internal_topics ? 1 : 0;
+    }
+    return rewrites;
+  };
+  EXPECT_EQ(rewrites_in_100_seconds(false, false), 8 + 3);
+  EXPECT_EQ(rewrites_in_100_seconds(true, false), 100);
+  EXPECT_EQ(rewrites_in_100_seconds(false, true), 100);
+}
+
+TEST(Planner, PlansTheSecondRewriteOfAnOverdueFileForTheEndOfThePause) {
+  constexpr std::int64_t kNowMs = 1'700'000'000'000;
+  constexpr std::int64_t kPauseMs = 20'000;
+  const std::vector<FileUse> files = internally_pinned_file(0, kFileBytes);
+  const std::map<LogPosition, std::int64_t> deadlines{{files[0].file.position, kNowMs - 60'000}};
+  const Survey survey;
+  const auto plan_after = [&](std::int64_t elapsed_ms, const PlannerMemory& memory) {
+    return plan_cleaning({.survey = survey,
+                          .deadlines = deadlines,
+                          .files = files,
+                          .now_ms = kNowMs + elapsed_ms,
+                          .uptime_ms = kPauseMs + elapsed_ms,
+                          .retention_interval_ms = 2 * kPauseMs},
+                         memory);
+  };
+  const Plan first = plan_after(0, {});
+  ASSERT_TRUE(first.rewrites_internal_topics);
+  const Plan second = plan_after(1000, first.memory);
+  EXPECT_FALSE(second.rewrites_internal_topics);
+  EXPECT_EQ(second.next_plan_ms, kNowMs + kPauseMs);
+  EXPECT_TRUE(plan_after(kPauseMs, second.memory).rewrites_internal_topics);
+}
+
+}  // namespace planner_rules_test
+}  // namespace
+}  // namespace braid::storage
