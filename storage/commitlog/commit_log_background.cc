@@ -36,7 +36,7 @@ CommitLogBackground::CommitLogBackground(OpenShard& shard, RecoveredShard& recov
     : shard_(shard),
       queue_repair_(shard, {std::move(recovered.unchecked_queues), recovered.unchecked_slot}),
       dead_files_(shard, blocks_, std::move(recovered.freed)),
-      checkpoints_(shard, queue_formats_, recovered.checkpoint_sequence, recovered.checkpoint_slot) {}
+      checkpoints_(shard, queue_formats_, recovered) {}
 
 Result<void> CommitLogBackground::start(protocol::WallTime now) {
   TRY_DO(blocks_.start());
@@ -111,7 +111,7 @@ std::int64_t CommitLogBackground::log_bytes() const {
   const LogPosition end = shard_.tail.end();
   const bool is_begun = shard_.state.files().contains(shard_.geometry.file_of(end));
   const std::int64_t unused_bytes =
-      blocks_.skipped_bytes() + (is_begun ? shard_.geometry.next_file(end).value - end.value : 0);
+      shard_.files.skipped_bytes(end) + (is_begun ? shard_.geometry.next_file(end).value - end.value : 0);
   return static_cast<std::int64_t>(shard_.state.files().size()) * shard_.geometry.file_bytes - unused_bytes;
 }
 
@@ -181,28 +181,9 @@ std::unique_ptr<StoreChore> CommitLogBackground::choose_chore() {
 
 void CommitLogBackground::roll() {
   blocks_.roll([this] {
-    early_fillers_.insert(shard_.tail.end());
     shard_.state.apply(shard_.appender.roll(shard_.state.append_time()), {}, {}, shard_.progress.synced());
     dead_files_.look_again();
   });
-}
-
-std::optional<LogPosition> CommitLogBackground::early_filler_of(LogPosition file) const {
-  const auto filler = early_fillers_.lower_bound(file);
-  if (filler == early_fillers_.end() || shard_.geometry.file_of(*filler) != file) return std::nullopt;
-  return *filler;
-}
-
-std::int64_t CommitLogBackground::rolled_bytes(LogPosition file) const {
-  const std::optional<LogPosition> filler = early_filler_of(file);
-  return filler ? round_up(shard_.geometry.place_in_file(*filler) + kEntryHeaderBytes, kBlockBytes) : 0;
-}
-
-std::vector<SpareFile> CommitLogBackground::spare_files() const {
-  std::vector<SpareFile> spares = blocks_.spare_files();
-  for (const LogPosition file : dead_files_.leaving())
-    if (!shard_.state.files().contains(file)) spares.push_back({file});
-  return spares;
 }
 
 void CommitLogBackground::discard_spare_files() {
@@ -247,7 +228,7 @@ Result<void> CommitLogBackground::finish(std::unique_ptr<Chore> chore) {
   if (full) retry_at_ = now_ + std::chrono::milliseconds(kDiskFullRetryMs);
   // Whatever met the full disk: until blocks can be prepared again, who finds no room is told why.
   if (full) shard_.room.disk_full(true);
-  if (done.frees_space()) retry_at_.reset();
+  if (done.frees_space() && !full) retry_at_.reset();
   done.settle();
   return protocol::ok();
 }
@@ -276,19 +257,15 @@ std::unique_ptr<StoreChore> CommitLogBackground::slice_map_chore() {
   if (next == shard_.state.files().end() || shard_.geometry.next_file(*next) > shard_.progress.synced()) return nullptr;
   protocol::Bytes map = encode_slice_map(shard_.state, *next);
   const std::uint32_t crc = protocol::crc32c(map);
-  const ClosedFile closed{shard_.geometry, shard_.identity.seed, *next, early_filler_of(*next)};
+  const ClosedFile closed{shard_.geometry, shard_.identity.seed, *next,
+                          *next < shard_.geometry.file_of(shard_.opened_at)};
   // The slice map comes second, so a file whose end a crash has left uncleared is still unsealed at the next start.
-  const bool clears =
-      closed.early_filler || blocks_.is_reused(*next) || *next < shard_.geometry.file_of(shard_.opened_at);
-  auto chore = std::make_unique<FunctionChore>([&files = shard_.files, closed, clears, bytes = std::move(map)] {
-    const Result<void> cleared = clears ? clear_file_end(files, closed) : protocol::ok();
+  auto chore = std::make_unique<FunctionChore>([&files = shard_.files, closed, bytes = std::move(map)] {
+    const Result<void> cleared = clear_file_end(files, closed);
     return cleared.has_value() ? store_slice_map(files, closed.position, bytes) : cleared;
   });
   chore->then([this, file = *next, crc](bool disk_full) {
-    if (disk_full) return;
-    shard_.state.seal(file, crc);
-    blocks_.note_cleared(file);
-    early_fillers_.erase(early_fillers_.begin(), early_fillers_.lower_bound(shard_.geometry.next_file(file)));
+    if (!disk_full) shard_.state.seal(file, crc);
   });
   return chore;
 }

@@ -3,7 +3,6 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
-#include <set>
 #include <vector>
 
 #include "storage/commitlog/maintenance/checkpointer.h"
@@ -42,9 +41,7 @@ class CommitLogBackground final : public BackgroundWork, private ConcurrentWork 
 
   /// Starts a new log file soon, so that the active one can be freed. The closed file stays shorter than file_bytes().
   void roll();
-  /// The size that roll() leaves to a file whose unused end has not been cut off yet, and otherwise 0.
-  std::int64_t rolled_bytes(LogPosition file) const;
-  std::vector<SpareFile> spare_files() const;
+  std::vector<SpareFile> spare_files() const { return shard_.files.spare_files(shard_.tail.end()); }
   /// Frees the dead files and deletes the pooled ones soon. Only roll() discards the rest of a reused file.
   void discard_spare_files();
   /// As LogFootprint::bytes.
@@ -79,7 +76,6 @@ class CommitLogBackground final : public BackgroundWork, private ConcurrentWork 
 
   std::unique_ptr<StoreChore> choose_chore();
   std::unique_ptr<StoreChore> removal_chore();
-  std::optional<LogPosition> early_filler_of(LogPosition file) const;
   std::unique_ptr<StoreChore> slice_map_chore();
   std::unique_ptr<StoreChore> checkpoint_chore();
   void mark_idle(protocol::Instant now);
@@ -101,7 +97,6 @@ class CommitLogBackground final : public BackgroundWork, private ConcurrentWork 
   Checkpointer checkpoints_;
   bool is_concurrent_ = false;
   bool wrote_queues_last_ = false;
-  std::set<LogPosition> early_fillers_;        // of the files that roll() has closed, until they are sealed
   const Chore* running_chore_ = nullptr;       // from next_chore()
   const Chore* running_allocation_ = nullptr;  // from blocks_, on either thread
   protocol::Instant now_{};                    // of the last next_chore

@@ -63,8 +63,11 @@ class CommitLogStore final : public LogStore {
   const ShardState& state() const { return shard_.state; }
   /// The files of the drops up to `end` have durable deadlines. Lane.
   void forget_drops(LogPosition end);
-  LogBrowser browser() { return {shard_.geometry, shard_.identity.seed, shard_.tail, shard_.log_files, shard_.queues}; }
-  OpenFiles& log_files() { return shard_.log_files; }
+  LogBrowser browser() {
+    return {shard_.geometry, shard_.identity.seed, shard_.tail, shard_.files.cached(), shard_.queues};
+  }
+  /// The directory of the store. Any thread.
+  LogFiles& files() { return shard_.files; }
   std::int64_t tail_bytes() const { return shard_.options.tail_bytes; }
   const Identity& identity() const { return shard_.identity; }
   /// Appends the partition's kept state to the log. Fails like reserve().

@@ -7,6 +7,7 @@
 #include "storage/commitlog/format/identity.h"
 #include "storage/commitlog/read/log_reader.h"
 #include "storage/commitlog/recovery/recovery.h"
+#include "storage/commitlog/state/log_files.h"
 #include "storage/commitlog/write/control_log.h"
 #include "storage/commitlog/write/page_cache_bypass.h"
 #include "storage/consumequeue/limits.h"
@@ -45,14 +46,14 @@ struct CommitLogOptions {
 struct OpenShard {
   /// The file system must outlive this object. Takes the state out of `recovered`.
   OpenShard(FileSystem& directory, const CommitLogOptions& chosen, const Identity& stored, RecoveredShard& recovered)
-      : files(directory),
+      : files(directory, {stored.file_bytes}),
         options(chosen),
         identity(stored),
         opened_at(recovered.end),
         report(recovered.report),
         state(std::move(recovered.state)) {}
 
-  FileSystem& files;
+  LogFiles files;  // the whole directory
   const CommitLogOptions options;
   const Identity identity;
   const LogGeometry geometry{identity.file_bytes};
@@ -62,15 +63,14 @@ struct OpenShard {
   Tail tail{geometry, {options.slab_bytes, options.tail_bytes}};
   LogProgress progress{opened_at};
   LogRoom room{{geometry, options.tail_bytes, options.essential_bytes}, opened_at};
-  LogAppender appender{{geometry, identity.seed, state.incarnation() + 1}, tail, progress, room};
+  LogAppender appender{{geometry, identity.seed, state.incarnation() + 1}, tail, progress, room, files};
   ControlLog control{appender, progress, state};
-  OpenFiles log_files{files, kOpenLogFilesMax};
   OpenFiles queue_files{files, options.open_queue_files_max};
   ConsumeQueueFiles queues{files, queue_files, "consumequeue"};
   LogReader reader{
       {geometry, identity.seed, std::min(geometry.entry_bytes_max(), identity.unsynced_bytes_max), opened_at},
       tail,
-      log_files,
+      files.cached(),
       queues};
 };
 

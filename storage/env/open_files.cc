@@ -1,6 +1,5 @@
 #include "storage/env/open_files.h"
 
-#include <algorithm>
 #include <iterator>
 #include <utility>
 
@@ -34,13 +33,6 @@ void OpenFiles::forget(std::string_view path) {
   }
 }
 
-bool OpenFiles::is_used(std::string_view path) {
-  const std::lock_guard guard(mutex_);
-  const auto is_held = [&](const Given& given) { return given.path == path && !given.file.expired(); };
-  return opening_ > 0 || index_of(false).contains(path) || index_of(true).contains(path) ||
-         std::ranges::any_of(given_, is_held);
-}
-
 std::size_t OpenFiles::open_count() const {
   const std::lock_guard guard(mutex_);
   return slots_.size();
@@ -57,23 +49,18 @@ Result<std::shared_ptr<File>> OpenFiles::open(std::string_view path, OpenMode mo
       return same->second->file;
     }
     forgotten_before = forgotten_;
-    ++opening_;
   }
   Result<std::unique_ptr<File>> opened = files_.open(path, {.mode = mode});
 
   Slots closing;  // closed after the mutex is free, like `opened`
   const std::lock_guard guard(mutex_);
-  --opening_;
   if (opened.has_error()) return opened.error();
   const bool may_be_removed = forgotten_ != forgotten_before;
   const auto same = index.find(path);
   // Somebody else opened it meanwhile, and may have asked for what is read ahead.
   if (!may_be_removed && same != index.end() && (same->second->writable || !writable)) return same->second->file;
   std::shared_ptr<File> file = *std::move(opened);
-  if (may_be_removed) {
-    add_given(path, file);
-    return file;
-  }
+  if (may_be_removed) return file;
   if (same != index.end()) drop(same->second, closing);
   if (slots_.size() >= files_max_) drop(std::prev(slots_.end()), closing);
   slots_.push_front({.path = std::string(path), .file = file, .writable = writable, .reads_ahead = reads_ahead});
@@ -83,15 +70,8 @@ Result<std::shared_ptr<File>> OpenFiles::open(std::string_view path, OpenMode mo
 
 /// Under the mutex.
 void OpenFiles::drop(Slots::iterator slot, Slots& closing) {
-  if (slot->file.use_count() > 1) add_given(slot->path, slot->file);
   index_of(slot->reads_ahead).erase(slot->path);
   closing.splice(closing.end(), slots_, slot);
-}
-
-/// Under the mutex. The list holds about one file per thread.
-void OpenFiles::add_given(std::string_view path, const std::shared_ptr<File>& file) {
-  std::erase_if(given_, [](const Given& given) { return given.file.expired(); });
-  given_.push_back({std::string(path), file});
 }
 
 }  // namespace braid::storage

@@ -9,7 +9,6 @@
 #include <mutex>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "storage/env/file_system.h"
 
@@ -35,8 +34,6 @@ class OpenFiles {
   /// The file at `path`, or everything below the directory `path`, is about to be removed: nobody gets it from here
   /// any more.
   void forget(std::string_view path);
-  /// Somebody may still use the file that was at `path` when it was forgotten.
-  bool is_used(std::string_view path);
 
   std::size_t open_count() const;
 
@@ -49,16 +46,10 @@ class OpenFiles {
   };
   using Slots = std::list<Slot>;
   using Index = std::map<std::string_view, Slots::iterator>;
-  /// A file that is not in the table, but may still be in use.
-  struct Given {
-    std::string path;
-    std::weak_ptr<File> file;
-  };
 
   Result<std::shared_ptr<File>> open(std::string_view path, OpenMode mode, bool reads_ahead = false);
   Index& index_of(bool reads_ahead) { return indexes_[reads_ahead ? 1 : 0]; }
   void drop(Slots::iterator slot, Slots& closing);
-  void add_given(std::string_view path, const std::shared_ptr<File>& file);
 
   FileSystem& files_;
   const std::size_t files_max_;
@@ -68,8 +59,6 @@ class OpenFiles {
   Slots slots_;  // most recently used first
   std::array<Index, 2> indexes_;
   std::uint64_t forgotten_ = 0;  // counts forget(): a file opened before it is not kept
-  std::size_t opening_ = 0;      // calls that are opening a file just now
-  std::vector<Given> given_;
 };
 
 }  // namespace braid::storage

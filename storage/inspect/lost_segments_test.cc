@@ -11,7 +11,7 @@
 #include "storage/batches/gap_batch.h"
 #include "storage/inspect/inspect_partitions.h"
 #include "storage/inspect/rebuild_catalog.h"
-#include "storage/segment/dead_batches.h"
+#include "storage/segment/segment.h"
 #include "storage/testing/cleaned_store.h"
 #include "storage/testing/env/file_text.h"
 #include "storage/testing/inspect_lines.h"
@@ -42,7 +42,7 @@ class SegmentRebuild : public CleanedStoreTest {
     expect_ok(world.close());
     FileCache cache(disk, 4);
     const auto segment = std::make_shared<Segment>(cache, stem, info);
-    ASSERT_EQ(punch_dead_batches(disk, *segment, Offset{6}, LentBytes::kRevoke).value(), PunchOutcome::kDone);
+    ASSERT_EQ(segment->punch_below(Offset{6}, LentBytes::kRevoke).value(), PunchOutcome::kDone);
     for (;;) {
       const ReadBatches read = read_segments({&segment, 1}, {Offset{punched_end}, info.end, 1}).value();
       if (!is_placeholder_batch(read.batches.at(0))) break;

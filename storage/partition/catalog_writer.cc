@@ -93,7 +93,9 @@ Result<void> CatalogWriter::delete_obsolete_in(const std::string& directory) {
 
 /// Frees the directory's name at once and leaves the slow deletion to maintenance.
 Result<void> CatalogWriter::retire_directory(const std::shared_ptr<PartitionLog>& log) {
-  const SegmentList closing = log->take_dropped();
+  for (const std::shared_ptr<Segment>& segment : log->take_dropped()) segment->retire();
+  for (const Obsolete& each : obsolete_)
+    if (each.directory == log->directory()) each.segment->retire();
   const std::string name = std::to_string(++retired_).append(kDeletedSuffix);
   const Result<void> renamed = files_.rename(log->directory(), name);
   if (renamed.has_error() && !is_missing(renamed.error()) && !is_disk_full(renamed)) return renamed.error();

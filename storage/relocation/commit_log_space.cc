@@ -3,6 +3,7 @@
 
 #include "storage/commitlog/commit_log_store.h"
 #include "storage/commitlog/maintenance/dead_entries.h"
+#include "storage/commitlog/maintenance/file_end.h"
 #include "storage/relocation/layout_space.h"
 #include "storage/relocation/slice_spans.h"
 #include "storage/relocation/span_index.h"
@@ -12,7 +13,7 @@ namespace {
 
 class CommitLogSpace final : public LayoutSpace {
  public:
-  CommitLogSpace(CommitLogStore& log, FileSystem& files) : store_(log), files_(files), geometry_{log.file_bytes()} {}
+  explicit CommitLogSpace(CommitLogStore& log) : store_(log), files_(log.files()), geometry_{log.file_bytes()} {}
 
   LogStore& store() const override { return store_; }
   FileSystem& file_system() const override { return files_; }
@@ -56,7 +57,7 @@ class CommitLogSpace final : public LayoutSpace {
     for (const LogPosition file : store_.state().files()) {
       if (file >= written) break;
       const bool active = file == geometry_.file_of(written);
-      const std::int64_t bytes = active ? geometry_.place_in_file(written) : store_.background().rolled_bytes(file);
+      const std::int64_t bytes = active ? geometry_.place_in_file(written) : 0;
       all.push_back({.position = file, .bytes = bytes, .active = active});
       const SliceTotals living = store_.state().living_in(file);
       all.back().living = {living.slices, living.bytes + framing_bytes_of(living.entries)};
@@ -65,14 +66,17 @@ class CommitLogSpace final : public LayoutSpace {
   }
 
   Result<SharedFile> load(const SharedFile& file) const override {
+    const LogFiles::State state = files_.state(file.position);
     TRY(const std::unique_ptr<File> opened, files_.open(log_file_path(file.position), {.read_ahead = false}));
     TRY(const std::uint64_t size, opened->size());
+    SharedFile loaded{file.position, static_cast<std::int64_t>(size), state.created_ms.value_or(0)};
+    if (state.is_rolled && state.filler) loaded.bytes = bytes_through_filler(geometry_, *state.filler);
+    if (state.created_ms) return loaded;
     EntryHeaderBytes bytes{};
     TRY_DO(opened->read(kSuperblockBytes, bytes));
     const ReadHeader first = read_header(bytes, store_.identity().seed, geometry_.entry_after(file.position));
-    const std::int64_t created_ms = first.fault == HeaderFault::kNone ? first.header.append_time : 0;
-    const std::int64_t kept_bytes = file.bytes > 0 ? file.bytes : static_cast<std::int64_t>(size);
-    return SharedFile{.position = file.position, .bytes = kept_bytes, .created_ms = created_ms};
+    if (first.fault == HeaderFault::kNone) loaded.created_ms = first.header.append_time;
+    return loaded;
   }
 
   void roll() override { store_.background().roll(); }
@@ -89,11 +93,11 @@ class CommitLogSpace final : public LayoutSpace {
   FileDrops drops() const override { return store_.state().drops(); }
   void forget_drops(LogPosition end) override { store_.forget_drops(end); }
   Punch prepare_punch() const override {
-    return
-        [&files = files_, &log_files = store_.log_files(), dead = DeadEntries(store_.state(), store_.identity().seed)](
-            LogPosition file, LentBytes lent, const std::function<Result<void>()>& proceed) {
-          return dead.punch(files, log_files, file, lent, proceed);
-        };
+    return [&files = files_, dead = DeadEntries(store_.state(), store_.identity().seed,
+                                                store_.background().checkpoints().replay_starts())](
+               LogPosition file, LentBytes lent, const std::function<Result<void>()>& proceed) {
+      return dead.punch(files, file, lent, proceed);
+    };
   }
   std::int64_t reserve_bytes() const override { return store_.background().space_reserve().held_bytes(); }
   Result<void> release_reserve() override { return store_.background().space_reserve().release(); }
@@ -103,14 +107,12 @@ class CommitLogSpace final : public LayoutSpace {
 
  private:
   CommitLogStore& store_;
-  FileSystem& files_;
+  LogFiles& files_;
   const LogGeometry geometry_;
 };
 
 }  // namespace
 
-std::unique_ptr<LayoutSpace> space_of(CommitLogStore& store, FileSystem& files) {
-  return std::make_unique<CommitLogSpace>(store, files);
-}
+std::unique_ptr<LayoutSpace> space_of(CommitLogStore& store) { return std::make_unique<CommitLogSpace>(store); }
 
 }  // namespace braid::storage

@@ -5,7 +5,7 @@
 namespace braid::storage {
 
 std::unique_ptr<LayoutSpace> space_of(const OpenedStore& opened, FileSystem& files) {
-  return opened.commit_log ? space_of(*opened.commit_log, files) : space_of(*opened.partition, files);
+  return opened.commit_log ? space_of(*opened.commit_log) : space_of(*opened.partition, files);
 }
 
 }  // namespace braid::storage

@@ -111,7 +111,7 @@ class LayoutSpace {
 };
 
 /// The arguments must outlive the result.
-std::unique_ptr<LayoutSpace> space_of(CommitLogStore& store, FileSystem& files);
+std::unique_ptr<LayoutSpace> space_of(CommitLogStore& store);
 std::unique_ptr<LayoutSpace> space_of(PartitionStore& store, FileSystem& files);
 std::unique_ptr<LayoutSpace> space_of(const OpenedStore& opened, FileSystem& files);
 

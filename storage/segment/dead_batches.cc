@@ -1,5 +1,4 @@
-#include "storage/segment/dead_batches.h"
-
+// Freeing the blocks of a Segment's deleted batches.
 #include <algorithm>
 #include <cstdint>
 #include <memory>
@@ -11,6 +10,7 @@
 #include "storage/batches/gap_batch.h"
 #include "storage/segment/batch_scanner.h"
 #include "storage/segment/limits.h"
+#include "storage/segment/segment.h"
 
 namespace braid::storage {
 namespace {
@@ -35,16 +35,16 @@ Result<void> replace_batches(HolePuncher& puncher, const LocatedBatch& run) {
 
 }  // namespace
 
-Result<PunchOutcome> punch_dead_batches(FileSystem& files, Segment& segment, Offset start, LentBytes lent) {
+Result<PunchOutcome> Segment::punch_below(Offset start, LentBytes lent) {
+  const std::lock_guard lock(punch_mutex_);
   // A search for a live offset begins at this index entry at the earliest, so its batch keeps a header of its own,
   // and the later ones stay.
-  TRY(const SparseIndex::Prefix below,
-      segment.offset_index().below(&SparseIndex::Entry::key, start.value - segment.info().base.value));
+  TRY(const SparseIndex::Prefix below, offsets_.below(&SparseIndex::Entry::key, start.value - base_.value));
   if (!below.last) return PunchOutcome::kDone;
-  TRY(const std::unique_ptr<File> file, files.open(segment.log_path(), {.mode = OpenMode::kWrite}));
-  TRY(std::optional<HolePuncher> puncher, HolePuncher::begin(files, segment.log_path(), *file, lent));
+  TRY(const std::unique_ptr<File> file, files_.open(log_path(), {.mode = OpenMode::kWrite}));
+  TRY(std::optional<HolePuncher> puncher, HolePuncher::begin(files_, log_path(), *file, lent));
   if (!puncher) return PunchOutcome::kPostponed;
-  BatchScanner scanner(*file, segment.info().bytes, kSegmentSeekWindowBytes);
+  BatchScanner scanner(*file, info().bytes, kSegmentSeekWindowBytes);
   std::optional<LocatedBatch> run;
   for (std::int64_t at = 0;;) {
     TRY(const std::optional<BatchSummary> batch, scanner.header_at(at));

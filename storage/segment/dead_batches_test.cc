@@ -1,5 +1,5 @@
 // Punches holes into a real segment file while a real socket holds the pages of its deleted batches.
-#include "storage/segment/dead_batches.h"
+#include "storage/segment/segment.h"
 
 #include <gtest/gtest.h>
 #include <sys/socket.h>
@@ -79,7 +79,7 @@ class StalledSocket : public testing::Test {
     Bytes received(sent_.size());
     return ::read(receiver_.number(), received.data(), received.size()) == std::ssize(sent_) && received == sent_;
   }
-  PunchOutcome punch() { return punch_dead_batches(volume_, *segment_, kStart, LentBytes::kRevoke).value(); }
+  PunchOutcome punch() { return segment_->punch_below(kStart, LentBytes::kRevoke).value(); }
   std::uint64_t allocated_bytes() { return opened(volume_, segment_->log_path(), {})->allocated_bytes().value(); }
   void expect_the_rest_to_be_freed() {
     EXPECT_EQ(punch(), PunchOutcome::kDone);

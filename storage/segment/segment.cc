@@ -54,7 +54,7 @@ void Segment::publish(const SegmentInfo& changed) {
 
 Result<std::shared_ptr<File>> Segment::open_log() {
   auto file = log_.open();
-  if (!removed_) return file;
+  if (!files_.is_retired()) return file;
   log_.close();  // the name may belong to another segment by now
   return make_error_code(StorageErrc::stale_read);
 }
@@ -114,6 +114,7 @@ void Segment::seal() {
 }
 
 Result<void> Segment::truncate(const SegmentInfo& kept) {
+  const std::lock_guard punch_lock(punch_mutex_);
   publish(kept);
   TRY_DO(offsets_.truncate(kept.offset_entries));
   TRY_DO(times_.truncate(kept.time_entries));
@@ -129,9 +130,13 @@ Result<void> Segment::truncate(const SegmentInfo& kept) {
   return protocol::ok();
 }
 
-Result<void> Segment::remove() {
-  removed_ = true;
+void Segment::retire() {
+  files_.retire();
   log_.close();
+}
+
+Result<void> Segment::remove() {
+  retire();
   for (const std::string* path : {&log_.path(), &offsets_.path(), &times_.path()}) {
     const auto unlinked = files_.remove_file(*path);
     if (unlinked.has_error() && !is_missing(unlinked.error())) return unlinked.error();

@@ -10,10 +10,12 @@
 #include <string>
 #include <vector>
 
+#include "storage/env/hole_puncher.h"
 #include "storage/files/file_position.h"
 #include "storage/log_store.h"
 #include "storage/segment/batch_scanner.h"
 #include "storage/segment/file_cache.h"
+#include "storage/segment/segment_files.h"
 #include "storage/segment/segment_format.h"
 #include "storage/segment/sparse_index.h"
 
@@ -81,6 +83,12 @@ class Segment {
   Result<void> truncate(const SegmentInfo& kept);
   /// Unlinks the files. Later reads fail with stale_read.
   Result<void> remove();
+  /// As remove(), for an owner that is about to remove or rename the whole directory.
+  void retire();
+  /// Any thread. Frees the blocks of the batches below `start`, which must be a durable log start. Runs of them become
+  /// gap batches with a payload. Positions do not change, so the segment may be read, appended to or removed meanwhile;
+  /// truncate() waits. It is postponed if the file may not be changed now, and fails with stale_read after remove().
+  Result<PunchOutcome> punch_below(Offset start, LentBytes lent);
 
   /// Makes the records durable, and the file names of a new segment. After a failure every later sync fails too.
   Result<void> sync_log();
@@ -138,12 +146,11 @@ class Segment {
   Result<std::optional<LocatedBatch>> search(Offset from, std::optional<std::int64_t> timestamp_min,
                                              std::int64_t& position);
 
-  FileSystem& files_;
+  SegmentFiles files_;
   const Offset base_;
   CachedFile log_;
   SparseIndex offsets_;
   SparseIndex times_;
-  std::atomic<bool> removed_{false};
   std::atomic<std::uint64_t> version_{0};  // counts modifications
 
   mutable std::mutex mutex_;  // never held during a system call
@@ -153,7 +160,8 @@ class Segment {
   std::int64_t mapped_end_ = 0;   // read_mapped() has returned no bytes from here on
   std::int64_t inherited_bytes_;  // an earlier process may have sent these; used by the modifying thread
 
-  std::mutex sync_mutex_;  // the kernel reports a writeback error to only one of several concurrent fsyncs
+  std::mutex punch_mutex_;  // a truncation may copy the file, and must not copy half of a placeholder
+  std::mutex sync_mutex_;   // the kernel reports a writeback error to only one of several concurrent fsyncs
   std::uint64_t synced_version_ = 0;
   bool names_synced_ = true;
   bool sync_failed_ = false;

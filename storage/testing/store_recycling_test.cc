@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/relocation/layout_space.h"
 #include "storage/testing/recycled_log.h"
 
 namespace braid::storage::store_recycling_test {
@@ -49,6 +50,26 @@ TEST_F(StoreRecycling, GoesOnInAFreedFileWithoutTakingSpaceOrWritingZeros) {
   EXPECT_EQ(store.files().calls(Operation::kAllocate), allocated);
   EXPECT_LE(names_of(store.files()).size(), before.size() + 1);
   EXPECT_EQ(store.difference_to_model(), "");
+}
+
+TEST_F(StoreRecycling, ReadsNothingFromTheLogInTheSteadyState) {
+  const std::unique_ptr<LayoutSpace> space = space_of(store.store());
+  int reads = 0;
+  int closed_files = 0;
+  store.files().observe([&](const MemoryCall& call) {
+    if (call.operation == Operation::kRead && call.path.starts_with("commitlog/")) ++reads;
+  });
+  for (int i = 0; i < 600; ++i) {
+    append();
+    if (i % 50 == 0) store.trim(busy, store.store().view(busy).end);
+    store.settle();
+    for (const SharedFile& file : space->shared_files())
+      if (!file.active && space->load(file).has_value()) ++closed_files;
+  }
+  store.files().observe({});
+  EXPECT_TRUE(is_recycled(active_file()));
+  EXPECT_GT(closed_files, 0);
+  EXPECT_EQ(reads, 0);
 }
 
 TEST_F(StoreRecycling, StaleEntriesOfTheFilesEarlierLifeBehindTheTailAreNeverTaken) {

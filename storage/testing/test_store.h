@@ -26,14 +26,13 @@ class TestStore {
 
   CommitLogStore& store() { return *store_; }
   MemoryFileSystem& files() { return files_; }
-  FileSystem& store_files() { return wrapper_ ? *wrapper_ : files_; }
   StoreModel& model() { return model_; }
   const RecoveryReport& report() const { return store_->report(); }
 
   /// Whether it opened; the store before is gone as if killed.
   bool open() {
     store_.reset();
-    auto opened = CommitLogStore::open(store_files(), options_, {});
+    auto opened = CommitLogStore::open(wrapper_ ? *wrapper_ : files_, options_, {});
     error_ = opened.has_error() ? opened.error() : boost::system::error_code();
     if (opened.has_value()) store_ = *std::move(opened);
     return store_ != nullptr;

@@ -10,7 +10,7 @@
 #include "storage/cleaner/survey/space_report.h"
 #include "storage/commitlog/format/log_geometry.h"
 #include "storage/env/mapping_registry.h"
-#include "storage/segment/dead_batches.h"
+#include "storage/errors.h"
 #include "storage/segment/segment.h"
 #include "storage/space/volume_sizes.h"
 
@@ -73,7 +73,8 @@ Result<PunchOutcome> PunchingJob::note(const Result<PunchOutcome>& punched) {
   }
   // A copy-on-write file system needs space for the headers, which the next attempt then finds.
   if (is_disk_full(punched)) TRY_DO(access_.store().layout().release_reserve());
-  return is_missing(punched.error()) ? Result<PunchOutcome>(PunchOutcome::kPostponed) : punched;
+  const bool is_gone = is_missing(punched.error()) || punched.error() == make_error_code(StorageErrc::stale_read);
+  return is_gone ? Result<PunchOutcome>(PunchOutcome::kPostponed) : punched;
 }
 
 std::int64_t PunchingJob::unfreed_bytes(const SurveyedPartition& partition) const {
@@ -119,8 +120,7 @@ Result<void> PunchingJob::punch_segment(const SurveyedPartition& partition, Lent
   TRY_DO(access_.host().on_lane(find));
   if (segment == nullptr) return protocol::ok();
   TRY_DO(access_.sync());
-  TRY(const PunchOutcome outcome,
-      note(punch_dead_batches(store.relocated_files().file_system(), *segment, start, lent)));
+  TRY(const PunchOutcome outcome, note(segment->punch_below(start, lent)));
   if (outcome != PunchOutcome::kPostponed)
     segments_[partition.id] = {first.dead_bytes.value_or(0),
                                outcome == PunchOutcome::kPartial ? segment->log_path() : "", first.end};

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "storage/commitlog/maintenance/store_chores.h"
+#include "storage/commitlog/state/log_files.h"
 #include "storage/testing/env/memory_file_system.h"
 
 namespace braid::storage::block_preparation_test {
@@ -111,17 +112,17 @@ TEST_F(BlockPreparationTest, AFreedFileIsTheLogsNextOrThePoolsAtEachCall) {
 }
 
 TEST_F(BlockPreparationTest, OfFreedFilesOnlyWholeOnesThatNobodyReadsAreKept) {
-  OpenFiles open_files(files_, 4);
+  LogFiles log_files(files_, kGeometry);
   for (int i = 0; i < 4; ++i)
     ASSERT_TRUE(
         prepare_blocks(files_, piece(i * kGeometry.file_bytes, i == 0 ? 64 * 1024 : kGeometry.file_bytes)).has_value());
   const auto at = [](int i) { return LogPosition{i * kGeometry.file_bytes}; };
-  const auto held = open_files.open_to_read(log_file_path(at(1)));
-  RemoveFiles chore(files_, open_files,
-                    {.log_files = {at(0), at(1), at(2), at(3)}, .file_bytes = kGeometry.file_bytes, .pooled_max = 1});
-  chore.run();
-  ASSERT_TRUE(chore.outcome().has_value());
-  EXPECT_EQ(chore.pooled(), std::vector{at(2)});
+  const auto held = log_files.cached().open_to_read(log_file_path(at(1)));
+  for (int i = 0; i < 4; ++i) {
+    log_files.note_freed(at(i));
+    ASSERT_TRUE(log_files.retire(at(i), i < 3 ? std::optional(kGeometry.file_bytes) : std::nullopt).has_value());
+  }
+  EXPECT_EQ(log_files.pool_size(), 1U);
   const auto names = *files_.list("commitlog");
   ASSERT_EQ(names.size(), 1U);
   EXPECT_EQ("commitlog/" + names[0].name, pooled_file_path(at(2)));

@@ -70,23 +70,10 @@ Result<void> BlockSupply::find_short_files() {
     if (opened.has_error() && is_missing(opened.error())) continue;  // recovery has reported it
     if (opened.has_error()) return opened.error();
     TRY(const std::uint64_t size, (*opened)->size());
-    const std::int64_t skipped = shard_.geometry.file_bytes - static_cast<std::int64_t>(size);
-    if (skipped > 0) skipped_bytes_[file] = skipped;
+    const LogPosition end{file.value + static_cast<std::int64_t>(size)};
+    if (end < shard_.geometry.next_file(file)) shard_.files.note_early_end(end);
   }
   return protocol::ok();
-}
-
-void BlockSupply::note_short_file(LogPosition end) {
-  std::erase_if(skipped_bytes_, [this](const auto& each) { return !shard_.state.files().contains(each.first); });
-  skipped_bytes_[shard_.geometry.file_of(end)] = shard_.geometry.next_file(end).value - end.value;
-}
-
-std::int64_t BlockSupply::skipped_bytes() const {
-  const LogPosition active = shard_.geometry.file_of(shard_.tail.end());
-  std::int64_t bytes = 0;
-  for (const auto& [file, skipped] : skipped_bytes_)
-    if (file < active && shard_.state.files().contains(file)) bytes += skipped;
-  return bytes;
 }
 
 std::size_t BlockSupply::pool_capacity() const {
@@ -135,7 +122,7 @@ LogPosition BlockSupply::next_blocks() const {
 void BlockSupply::note_prepared(LogPosition begin, LogPosition end) {
   const LogPosition before = shard_.room.prepared();
   if (begin <= before) return shard_.room.prepared(end);
-  note_short_file(before);
+  shard_.files.note_early_end(before);
   shard_.room.prepared_in_next_file(end);
 }
 
@@ -144,7 +131,7 @@ std::unique_ptr<StoreChore> BlockSupply::next_chore() {
   const std::int64_t target = target_bytes();
   const std::int64_t missing = target - ahead_bytes();
   if (missing <= 0) return reserve_.is_released() ? nullptr : zeroing_.next_chore(target);
-  if (!pool_.empty() && shard_.geometry.place_in_file(next_blocks()) == 0) return reuse_chore();
+  if (shard_.files.pool_size() > 0 && shard_.geometry.place_in_file(next_blocks()) == 0) return reuse_chore();
   if (!zeroing_.is_active()) return allocate_chore(missing);
   // An allocation changes metadata too, so a log that avoids such changes allocates seldom, and more as it grows.
   const std::int64_t spare_bytes = std::max<std::int64_t>(ahead_bytes_max() - target, 0);
@@ -156,10 +143,8 @@ BlockPreparation BlockSupply::piece(LogPosition begin, std::int64_t bytes) const
 }
 
 std::unique_ptr<StoreChore> BlockSupply::reuse_chore() {
-  const LogPosition pooled = pool_.back();
-  pool_.pop_back();
   const auto whole = std::make_shared<BlockPreparation>(piece(next_blocks(), shard_.geometry.file_bytes));
-  reused_[whole->begin] = pooled;
+  const LogPosition pooled = shard_.files.take_pooled(whole->begin);
   auto chore = std::make_unique<FunctionChore>([this, pooled, whole]() -> Result<void> {
     TRY(const std::unique_ptr<File> file, shard_.files.open(pooled_file_path(pooled), {.mode = OpenMode::kRead}));
     TRY(const std::uint64_t size, file->size());
@@ -167,11 +152,8 @@ std::unique_ptr<StoreChore> BlockSupply::reuse_chore() {
         std::min(whole->end.value, whole->begin.value + round_down(static_cast<std::int64_t>(size), kBlockBytes));
     return reuse_file(shard_.files, pooled, *whole);
   });
-  chore->then([this, pooled, whole](bool disk_full) {
-    if (disk_full) {
-      reused_.erase(whole->begin);
-      return pool_.push_back(pooled);
-    }
+  chore->then([this, whole](bool disk_full) {
+    if (disk_full) return shard_.files.return_pooled(whole->begin);
     zeroing_.note_written(whole->begin, whole->end);
     note_prepared(whole->begin, whole->end);
   });
@@ -206,15 +188,6 @@ std::unique_ptr<StoreChore> BlockSupply::allocate_chore(std::int64_t missing_byt
   return chore;
 }
 
-std::vector<SpareFile> BlockSupply::spare_files() const {
-  std::vector<SpareFile> spares;
-  spares.reserve(pool_.size() + reused_.size());
-  for (const LogPosition pooled : pool_) spares.push_back({pooled});
-  for (const auto& [file, earlier] : reused_)
-    spares.push_back({earlier, shard_.geometry.next_file(file) > shard_.tail.end()});
-  return spares;
-}
-
 Result<void> BlockSupply::give_back() {
   const LogGeometry& geometry = shard_.geometry;
   const LogPosition end = shard_.tail.end();
@@ -222,7 +195,7 @@ Result<void> BlockSupply::give_back() {
   const LogPosition prepared_end = shard_.room.prepared();
   for (LogPosition file = behind; file < prepared_end; file = geometry.next_file(file))
     TRY_DO(shard_.files.remove_file(log_file_path(file)));
-  for (const LogPosition pooled : pool_) TRY_DO(shard_.files.remove_file(pooled_file_path(pooled)));
+  while (shard_.files.pool_size() > 0) TRY_DO(shard_.files.remove_file(pooled_file_path(shard_.files.take_pooled())));
   if (behind < prepared_end) TRY_DO(shard_.files.sync_directory("commitlog"));
   // Without a reserve, these blocks are all that the next start has for deletions.
   if (geometry.place_in_file(end) == 0 || reserve_.is_released()) return protocol::ok();
@@ -239,9 +212,9 @@ void BlockSupply::roll(std::function<void()> close_file) {
 
 std::unique_ptr<StoreChore> BlockSupply::space_chore() {
   if (reserve_.is_released()) appended_bytes_ = 0;  // preallocation grows gradually again, together with the reserve
-  if (pool_.empty()) discards_pool_ = false;
+  if (shard_.files.pool_size() == 0) discards_pool_ = false;
   const bool lacks_space = rolled_file_ || reserve_.is_released() || allocation_failed_;
-  if (pool_.size() > (lacks_space || discards_pool_ ? 0 : pool_capacity())) {
+  if (shard_.files.pool_size() > (lacks_space || discards_pool_ ? 0 : pool_capacity())) {
     allocation_failed_ = false;  // the next attempt may succeed without the reserve
     return delete_pooled_chore();
   }
@@ -267,8 +240,7 @@ std::unique_ptr<StoreChore> BlockSupply::release_chore() {
 }
 
 std::unique_ptr<StoreChore> BlockSupply::delete_pooled_chore() {
-  const LogPosition pooled = pool_.back();
-  pool_.pop_back();
+  const LogPosition pooled = shard_.files.take_pooled();
   return std::make_unique<FreeSpace>([this, pooled] { return remove_tree(shard_.files, pooled_file_path(pooled)); });
 }
 
@@ -296,7 +268,6 @@ std::unique_ptr<StoreChore> BlockSupply::roll_chore(LogPosition file) {
 void BlockSupply::finish_roll(LogPosition file, LogPosition allocated) {
   const bool is_active = shard_.tail.end() > file && shard_.geometry.file_of(shard_.tail.end()) == file;
   if (!is_active || shard_.progress.failed() || !shard_.room.skip_to_next_file(allocated)) return;
-  note_short_file(shard_.tail.end());
   close_file_();
 }
 

@@ -4,10 +4,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
-#include <vector>
 
 #include "protocol/base/clock.h"
 #include "storage/commitlog/maintenance/block_preparation.h"
@@ -15,7 +13,6 @@
 #include "storage/commitlog/maintenance/space_reserve.h"
 #include "storage/commitlog/maintenance/store_chores.h"
 #include "storage/commitlog/open_shard.h"
-#include "storage/space/spare_file.h"
 #include "storage/space/volume_sizes.h"
 
 namespace braid::storage {
@@ -48,8 +45,6 @@ class BlockSupply {
   bool are_blocks_reserved() const { return volume_.reserves.value_or(true); }
   /// The size at which files are closed on this volume.
   std::int64_t file_bytes() const { return volume_.sizes.log_file_bytes(shard_.geometry.file_bytes); }
-  /// The positions that the live files before the active one skip because they were closed early.
-  std::int64_t skipped_bytes() const;
 
   /// The prepared bytes that one entry could take.
   std::int64_t ahead_bytes() const;
@@ -60,23 +55,17 @@ class BlockSupply {
   /// Null: enough is ahead.
   std::unique_ptr<StoreChore> next_chore();
   /// For a full disk: deletes a pooled file, unless that is the only one. Otherwise null.
-  std::unique_ptr<StoreChore> shrink_pool_chore() { return pool_.size() > 1 ? delete_pooled_chore() : nullptr; }
+  std::unique_ptr<StoreChore> shrink_pool_chore() {
+    return shard_.files.pool_size() > 1 ? delete_pooled_chore() : nullptr;
+  }
   /// Calls `close_file` once the next file has blocks, although the active one is not full. If that is not possible
   /// now, the request is dropped.
   void roll(std::function<void()> close_file);
 
-  /// Freed files that it would take besides those that it has.
-  std::size_t pool_places() const { return pool_capacity() - std::min(pool_.size(), pool_capacity()); }
-  bool has_pooled_file() const { return !pool_.empty(); }
-  /// They are in the pool's directory entries already.
-  void take_pooled(const std::vector<LogPosition>& files) { pool_.insert(pool_.end(), files.begin(), files.end()); }
+  /// Whether one more freed file should be kept for reuse.
+  bool wants_pooled_file() const { return shard_.files.pool_size() < pool_capacity(); }
   /// Deletes the files that are in the pool now, soon.
   void discard_pool() { discards_pool_ = true; }
-  /// The pooled files, and the reused ones whose earlier bytes have not all been overwritten or cleared.
-  std::vector<SpareFile> spare_files() const;
-  bool is_reused(LogPosition file) const { return reused_.contains(file); }
-  /// The file has been cleared or deleted, so nothing of its earlier life remains.
-  void note_cleared(LogPosition file) { reused_.erase(file); }
 
   /// At a clean stop: gives back all that lies behind the log's end, which is synced.
   Result<void> give_back();
@@ -91,7 +80,6 @@ class BlockSupply {
   LogPosition next_blocks() const;
   BlockPreparation piece(LogPosition begin, std::int64_t bytes) const;
   void note_prepared(LogPosition begin, LogPosition end);
-  void note_short_file(LogPosition end);
   std::unique_ptr<StoreChore> space_chore();
   std::unique_ptr<StoreChore> release_chore();
   std::unique_ptr<StoreChore> delete_pooled_chore();
@@ -103,10 +91,7 @@ class BlockSupply {
   OpenShard& shard_;
   SpaceReserve& reserve_;
   BlockZeroing zeroing_{shard_};
-  std::int64_t appended_bytes_ = 0;            // since the open
-  std::vector<LogPosition> pool_;              // freed files that wait to be the log's next
-  std::map<LogPosition, LogPosition> reused_;  // the earlier position of each reused file, until it has been cleared
-  std::map<LogPosition, std::int64_t> skipped_bytes_;  // by file
+  std::int64_t appended_bytes_ = 0;  // since the open
   AllocateBlocks::Volume volume_;
   bool discards_pool_ = false;
   bool allocation_failed_ = false;

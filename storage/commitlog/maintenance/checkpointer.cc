@@ -42,7 +42,7 @@ std::unique_ptr<StoreChore> Checkpointer::next_chore(bool is_awaited) {
       is_requested_ = true;
     } else {
       slot_ = slot;
-      stored_ = position;
+      stored_ = slot_positions_.at(static_cast<std::size_t>(slot)) = position;
       formats_.checkpoint_stored();
     }
   });

@@ -1,7 +1,9 @@
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <memory>
+#include <set>
 
 #include "storage/commitlog/maintenance/queue_formats.h"
 #include "storage/commitlog/maintenance/store_chores.h"
@@ -13,12 +15,19 @@ namespace braid::storage {
 /// synced up to its position. Belongs to the lane.
 class Checkpointer {
  public:
-  /// The shard and the formats must outlive this object. The newest checkpoint has `sequence` and is in `slot`.
-  Checkpointer(OpenShard& shard, QueueFormats& formats, std::uint64_t sequence, int slot)
-      : shard_(shard), formats_(formats), sequence_(sequence), slot_(slot), stored_(shard.report.scanned_from) {}
+  /// The shard and the formats must outlive this object.
+  Checkpointer(OpenShard& shard, QueueFormats& formats, const RecoveredShard& recovered)
+      : shard_(shard),
+        formats_(formats),
+        sequence_(recovered.checkpoint_sequence),
+        slot_(recovered.checkpoint_slot),
+        stored_(shard.report.scanned_from),
+        slot_positions_(recovered.checkpoint_positions) {}
 
   /// The position of the last checkpoint that is on disk.
   LogPosition stored() const { return stored_; }
+  /// The positions below the log's present end from which a later start may replay it.
+  std::set<LogPosition> replay_starts() const { return {slot_positions_[0], slot_positions_[1], pending_position_}; }
   /// No start needs the log files that were freed before: it reads from the checkpoint on, or, without one, what is
   /// there.
   LogPosition freed_may_go() const { return has_no_checkpoint_ ? LogPosition{INT64_MAX} : stored_; }
@@ -43,6 +52,7 @@ class Checkpointer {
   std::uint64_t sequence_;
   int slot_;
   LogPosition stored_;
+  std::array<LogPosition, 2> slot_positions_;
   protocol::Bytes pending_;  // encoded, waits until the log is synced up to its position
   LogPosition pending_position_;
   std::int64_t last_bytes_ = 0;  // of the last one that was encoded

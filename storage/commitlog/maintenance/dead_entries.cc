@@ -42,7 +42,8 @@ class HeaderWindow {
 
 // The last deleted batch stays, because a replay takes the partition's end and leader epoch from it, and accepts
 // producer state only up to that end.
-DeadEntries::DeadEntries(const ShardState& state, std::uint32_t seed) : seed_(seed) {
+DeadEntries::DeadEntries(const ShardState& state, std::uint32_t seed, std::set<LogPosition> replay_starts)
+    : seed_(seed), replay_starts_(std::move(replay_starts)) {
   for (const auto& [id, partition] : state.partitions()) {
     const Offset start = partition.start.decided();
     kept_from_[{partition.identity->topic, partition.identity->queue}] =
@@ -71,9 +72,9 @@ Result<void> DeadEntries::replace(HolePuncher& puncher, LogPosition file, const 
   return puncher.replace(encode(mark, seed_), payload);
 }
 
-Result<PunchOutcome> DeadEntries::punch(FileSystem& files, OpenFiles& log_files, LogPosition file, LentBytes lent,
+Result<PunchOutcome> DeadEntries::punch(LogFiles& files, LogPosition file, LentBytes lent,
                                         const std::function<Result<void>()>& proceed) const {
-  TRY(const std::shared_ptr<File> opened, log_files.open_to_write(log_file_path(file), false));
+  TRY(const std::unique_ptr<File> opened, files.open(log_file_path(file), {.mode = OpenMode::kWrite}));
   TRY(std::optional<HolePuncher> puncher, HolePuncher::begin(files, log_file_path(file), *opened, lent));
   if (!puncher) return PunchOutcome::kPostponed;
   HeaderWindow headers(*opened, file, seed_);
@@ -82,7 +83,8 @@ Result<PunchOutcome> DeadEntries::punch(FileSystem& files, OpenFiles& log_files,
   for (LogPosition at{file.value + kSuperblockBytes};;) {
     TRY(const std::optional<EntryHeader> header, headers.at(at));
     const bool is_deleted = header && is_dead(*header);
-    if (run && is_deleted && std::int64_t{run->size_bytes} + header->size_bytes <= kPlaceholderBytesMax) {
+    if (run && is_deleted && !replay_starts_.contains(at) &&
+        std::int64_t{run->size_bytes} + header->size_bytes <= kPlaceholderBytesMax) {
       run->size_bytes += header->size_bytes;
     } else {
       if (run) TRY_DO(replace(*puncher, file, *run));

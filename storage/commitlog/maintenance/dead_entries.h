@@ -3,14 +3,14 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "protocol/base/result.h"
 #include "storage/commitlog/format/commit_log_format.h"
+#include "storage/commitlog/state/log_files.h"
 #include "storage/commitlog/state/shard_state.h"
-#include "storage/env/file_system.h"
 #include "storage/env/hole_puncher.h"
-#include "storage/env/open_files.h"
 #include "storage/types.h"
 
 namespace braid::storage {
@@ -20,12 +20,12 @@ namespace braid::storage {
 /// same state as before.
 class DeadEntries {
  public:
-  /// On the lane. The log must be synced between this and punch().
-  DeadEntries(const ShardState& state, std::uint32_t seed);
+  /// On the lane. The log must be synced between this and punch(). An entry remains at each of `replay_starts`.
+  DeadEntries(const ShardState& state, std::uint32_t seed, std::set<LogPosition> replay_starts);
 
   /// Any thread. It is postponed if the file may not be changed now. `proceed` is called regularly, and its error ends
   /// the work.
-  Result<PunchOutcome> punch(FileSystem& files, OpenFiles& log_files, LogPosition file, LentBytes lent,
+  Result<PunchOutcome> punch(LogFiles& files, LogPosition file, LentBytes lent,
                              const std::function<Result<void>()>& proceed) const;
 
  private:
@@ -33,6 +33,7 @@ class DeadEntries {
   Result<void> replace(HolePuncher& puncher, LogPosition file, const EntryHeader& run) const;
 
   std::uint32_t seed_;
+  std::set<LogPosition> replay_starts_;
   std::map<std::pair<TopicId, QueueId>, Offset> kept_from_;  // a batch that ends below it is dead
 };
 

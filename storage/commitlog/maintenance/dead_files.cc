@@ -5,9 +5,27 @@
 #include <utility>
 
 #include "storage/commitlog/maintenance/limits.h"
+#include "storage/commitlog/state/slice_map.h"
 #include "storage/limits.h"
 
 namespace braid::storage {
+namespace {
+
+/// May be repeated after a full disk.
+Result<void> remove_freed_file(LogFiles& files, LogPosition file, std::optional<std::int64_t> pooled_bytes) {
+  // The log needs the space of the first pooled file soon in any case.
+  if (pooled_bytes && files.pool_size() > 0) {
+    TRY(const DiskSpace space, files.space());
+    if (static_cast<double>(space.available_bytes) < kFreeShareForPoolMin * static_cast<double>(space.total_bytes))
+      pooled_bytes.reset();
+  }
+  TRY_DO(files.retire(file, pooled_bytes));
+  // The older checkpoint needs a slice map for as long as its log file exists. A start deletes those that are left.
+  const Result<void> removed = remove_tree(files, slice_map_path(file));
+  return is_disk_full(removed) ? protocol::ok() : removed;
+}
+
+}  // namespace
 
 void DeadFiles::keep_room() {
   const LogPosition end = shard_.tail.end();
@@ -32,7 +50,6 @@ void DeadFiles::step(LogPosition checkpointed) {
       const bool is_hurried = std::exchange(is_hurried_, false);
       const std::int64_t freed_bytes = static_cast<std::int64_t>(dying_.size()) * shard_.geometry.file_bytes;
       if (dying_.empty() || (!is_hurried && freed_bytes < StateSnapshot::bytes_of(shard_.state))) return;
-      leaving_.insert(dying_.begin(), dying_.end());
       snapshot_ = StateSnapshot(dying_);
       freeing_ = Freeing::kFound;
       [[fallthrough]];
@@ -51,6 +68,7 @@ void DeadFiles::step(LogPosition checkpointed) {
         header.base = Offset{file.value};
         const auto appended = shard_.control.append(header);
         if (appended.has_error()) return;
+        shard_.files.note_freed(file);
         step_position_ = *appended;
       }
       freeing_ = Freeing::kFreed;
@@ -89,21 +107,16 @@ std::vector<LogPosition> DeadFiles::find() const {
 }
 
 std::unique_ptr<StoreChore> DeadFiles::next_chore(LogPosition checkpointed, bool disk_is_full) {
-  if (freed_.empty() || checkpointed < freed_before_) return nullptr;
+  if (freed_.empty() || checkpointed < freed_before_ || (was_removal_refused_ && disk_is_full)) return nullptr;
   const LogPosition file = freed_.front();  // one at a time: another chore may be due before the next
   freed_.erase(freed_.begin());
-  // A reused file that dies before its end is cleared would take bytes with an earlier deadline into the pool.
-  const bool may_pool = !disk_is_full && !blocks_.is_reused(file);
-  // The log needs the first file's space soon in any case.
-  const RemoveFiles::Options options{.log_files = {file},
-                                     .file_bytes = blocks_.file_bytes(),
-                                     .pooled_max = may_pool ? blocks_.pool_places() : 0,
-                                     .free_share_min = blocks_.has_pooled_file() ? kFreeShareForPoolMin : 0};
-  auto chore = std::make_unique<RemoveFiles>(shard_.files, shard_.log_files, options);
-  chore->then([this, file, &done = *chore](bool /*disk_full*/) {
-    blocks_.take_pooled(done.pooled());
-    blocks_.note_cleared(file);
-    leaving_.erase(file);
+  const bool may_pool = !disk_is_full && !was_removal_refused_ && blocks_.wants_pooled_file();
+  auto chore = std::make_unique<FreeSpace>([&files = shard_.files, file, may_pool, bytes = blocks_.file_bytes()] {
+    return remove_freed_file(files, file, may_pool ? std::optional(bytes) : std::nullopt);
+  });
+  chore->then([this, file](bool disk_full) {
+    was_removal_refused_ = disk_full;
+    if (disk_full) freed_.push_back(file);
   });
   return chore;
 }

@@ -3,7 +3,6 @@
 #include <cstddef>
 #include <memory>
 #include <optional>
-#include <set>
 #include <vector>
 
 #include "storage/commitlog/maintenance/block_supply.h"
@@ -24,7 +23,9 @@ class DeadFiles {
       : shard_(shard),
         blocks_(blocks),
         freed_(std::move(freed)),
-        freed_before_(freed_.empty() ? LogPosition{0} : shard.opened_at) {}
+        freed_before_(freed_.empty() ? LogPosition{0} : shard.opened_at) {
+    for (const LogPosition file : freed_) shard_.files.note_freed(file);
+  }
 
   /// Something died, or a file is full: there may be dead files when the log is synced up to here.
   void look_again() {
@@ -33,8 +34,6 @@ class DeadFiles {
   }
   /// Frees the files that are dead now, even if their snapshot takes more space than they give back.
   void hurry() { look_ = is_hurried_ = true; }
-  /// The files that are being freed, until they have been deleted or pooled.
-  const std::set<LogPosition>& leaving() const { return leaving_; }
   /// The next step, if the one before is synced. `checkpointed`: no start needs files that were freed before it.
   void step(LogPosition checkpointed);
   /// Nothing goes on before a new checkpoint is on disk.
@@ -63,9 +62,9 @@ class DeadFiles {
   LogPosition step_position_;                // must be synced before the next step
   std::optional<LogPosition> measured_end_;  // of the log, when keep_room() last looked
   std::size_t measured_partitions_ = 0;
-  std::vector<LogPosition> freed_;  // to go,
-  const LogPosition freed_before_;  // once a checkpoint is there; those that came later have theirs
-  std::set<LogPosition> leaving_{freed_.begin(), freed_.end()};
+  bool was_removal_refused_ = false;  // a full copy-on-write file system can refuse to unlink
+  std::vector<LogPosition> freed_;    // to go,
+  const LogPosition freed_before_;    // once a checkpoint is there; those that came later have theirs
 };
 
 }  // namespace braid::storage

@@ -2,9 +2,7 @@
 
 #include <cerrno>
 
-#include "storage/commitlog/state/slice_map.h"
 #include "storage/env/file_system.h"
-#include "storage/env/mapping_registry.h"
 
 namespace braid::storage {
 
@@ -43,49 +41,6 @@ Result<void> RemoveQueues::work() {
     }
   }
   return protocol::ok();
-}
-
-Result<void> RemoveFiles::work() {
-  TRY(const std::size_t places, pool_places());
-  for (const LogPosition file : options_.log_files) {
-    const std::string path = log_file_path(file);
-    open_files_.forget(path);
-    const bool is_kept = pooled_.size() < places && is_of_use(path);
-    const auto gone = is_kept ? files_.rename(path, pooled_file_path(file)) : files_.remove_file(path);
-    if (gone.has_error() && !is_missing(gone.error())) return gone;
-    open_files_.forget(path);  // another thread may have opened the file before its name was gone
-    if (!is_kept || gone.has_error()) continue;
-    if (open_files_.is_used(path)) {
-      TRY_DO(files_.remove_file(pooled_file_path(file)));
-    } else {
-      pooled_.push_back(file);
-    }
-  }
-  // Before the pool's files become others: else one could come back under its old name as what it is then.
-  TRY_DO(files_.sync_directory("commitlog"));
-  // The older checkpoint needs a slice map for as long as its log file exists.
-  for (const LogPosition file : options_.log_files) TRY_DO(remove_tree(files_, slice_map_path(file)));
-  return protocol::ok();
-}
-
-/// The number of files that may be kept with the disk as full as it is.
-Result<std::size_t> RemoveFiles::pool_places() {
-  if (options_.pooled_max == 0 || options_.free_share_min <= 0) return options_.pooled_max;
-  TRY(const DiskSpace space, files_.space());
-  const double free_bytes_min = options_.free_share_min * static_cast<double>(space.total_bytes);
-  return static_cast<double>(space.available_bytes) >= free_bytes_min ? options_.pooled_max : 0;
-}
-
-/// Nobody reads it, all its blocks are there, and the next writes cannot change a response or what a socket holds.
-bool RemoveFiles::is_of_use(const std::string& path) {
-  if (open_files_.is_used(path)) return false;
-  const auto file = files_.open(path, {.mode = OpenMode::kRead});
-  if (file.has_error()) return false;
-  const auto size = (*file)->size();
-  const auto allocated = (*file)->allocated_bytes();
-  if (size.has_error() || allocated.has_error() || *allocated < *size) return false;
-  // A file that was closed for the sake of a small volume may be a little longer than intended.
-  return static_cast<std::int64_t>(*size) / options_.file_bytes == 1 && may_overwrite(**file, 0);
 }
 
 }  // namespace braid::storage

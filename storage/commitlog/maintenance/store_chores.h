@@ -14,7 +14,6 @@
 #include "storage/commitlog/state/shard_state.h"
 #include "storage/consumequeue/consume_queue_files.h"
 #include "storage/env/file_system.h"
-#include "storage/env/open_files.h"
 #include "storage/log_store.h"
 #include "storage/space/volume_sizes.h"
 #include "storage/threads/background_work.h"
@@ -121,32 +120,6 @@ class RemoveQueues final : public StoreChore {
 
   ConsumeQueueFiles& queues_;
   const std::vector<Removal> removals_;
-};
-
-/// Takes freed log files away: some into the pool of those that will be used again, unless somebody reads them.
-class RemoveFiles final : public StoreChore {
- public:
-  struct Options {
-    std::vector<LogPosition> log_files;
-    std::int64_t file_bytes = 0;  // of a whole one: what a recovery cut is of no use
-    std::size_t pooled_max = 0;
-    double free_share_min = 0;  // of the disk, for a file to be kept
-  };
-  RemoveFiles(FileSystem& files, OpenFiles& open_files, Options options)
-      : files_(files), open_files_(open_files), options_(std::move(options)) {}
-  /// Those that are in the pool now.
-  const std::vector<LogPosition>& pooled() const { return pooled_; }
-  bool frees_space() const override { return true; }
-
- private:
-  Result<void> work() override;
-  Result<std::size_t> pool_places();
-  bool is_of_use(const std::string& path);
-
-  FileSystem& files_;
-  OpenFiles& open_files_;
-  const Options options_;
-  std::vector<LogPosition> pooled_;
 };
 
 }  // namespace braid::storage

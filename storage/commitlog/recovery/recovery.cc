@@ -316,6 +316,7 @@ Result<RecoveredShard> Recovery::finish() {
                         .freed = std::move(freed),
                         .checkpoint_sequence = reading_->checkpoint_sequence,
                         .checkpoint_slot = reading_->checkpoint_slot,
+                        .checkpoint_positions = reading_->checkpoint_positions,
                         .unchecked_slot = reading_->unchecked_slot,
                         .unchecked_queues = {},
                         .report = std::move(report_)};

@@ -33,6 +33,7 @@ class Reading {
                         .synced = synced_,
                         .checkpoint_sequence = sequence_,
                         .checkpoint_slot = newest_slot_,
+                        .checkpoint_positions = positions_,
                         .unchecked_slot = unchecked_slot_,
                         .headerless = headerless_};
   }
@@ -59,6 +60,7 @@ class Reading {
   std::vector<Candidate> candidates_;  // newest first
   std::uint64_t sequence_ = 0;
   int newest_slot_ = 1;
+  std::array<LogPosition, 2> positions_ = {};
   std::optional<int> unchecked_slot_;
   std::optional<ShardState> state_;
   LogPosition end_;
@@ -73,6 +75,7 @@ void Reading::look_at_checkpoints() {
     if (!seen) continue;
     if (seen->fault == CheckpointFault::kNone) {
       candidates_.push_back({slot, seen->header});
+      positions_.at(static_cast<std::size_t>(slot)) = seen->header.position;
     } else {
       report_bad_checkpoint(slot, {});
     }

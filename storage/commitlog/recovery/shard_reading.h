@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <set>
@@ -31,11 +32,12 @@ bool log_ends_before(FileSystem& files, const LogGeometry& geometry, const std::
 struct ShardReading {
   ShardState state;
   LogPosition end;
-  LogPosition synced;                     // proven; above `end` where synced bytes are lost
-  std::uint64_t checkpoint_sequence = 0;  // of the newest slot, used or not
-  int checkpoint_slot = 1;                // that is used; the newest where none is
-  std::optional<int> unchecked_slot;      // of which only the header was read
-  LogScan::Range headerless = {};         // behind the end: it need not be searched again
+  LogPosition synced;                                    // proven; above `end` where synced bytes are lost
+  std::uint64_t checkpoint_sequence = 0;                 // of the newest slot, used or not
+  int checkpoint_slot = 1;                               // that is used; the newest where none is
+  std::array<LogPosition, 2> checkpoint_positions = {};  // by slot
+  std::optional<int> unchecked_slot;                     // of which only the header was read
+  LogScan::Range headerless = {};                        // behind the end: it need not be searched again
 };
 
 /// Rules 2 to 4 of docs/internals/storage.md: the newest checkpoint that is of use, and all that the log says behind

@@ -42,6 +42,8 @@ EntryHeader LogAppender::append_batch(EntryHeader header, ByteView batch, bool w
 }
 
 EntryHeader LogAppender::roll(std::int64_t append_time) {
+  files_.note_early_end(tail_.end());
+  files_.note_rolled(options_.geometry.file_of(tail_.end()));
   close_file_early();
   EntryHeader mark;
   mark.type = EntryType::kSyncMark;
@@ -64,6 +66,8 @@ void LogAppender::place(EntryHeader& header, std::size_t payload_bytes) {
   header.padding_bytes = static_cast<std::uint8_t>(size - kEntryHeaderBytes - payload);
   header.position = at;
   header.incarnation = options_.incarnation;
+  if (options_.geometry.place_in_file(at) == kSuperblockBytes)
+    files_.note_created(options_.geometry.file_of(at), header.append_time);
 }
 
 void LogAppender::close_file_early() {
@@ -79,6 +83,7 @@ void LogAppender::close_file(LogPosition at) {
   filler.size_bytes = static_cast<std::int32_t>(options_.geometry.next_file(at).value - at.value);
   tail_.append(encode(filler, options_.seed));
   tail_.end_file();
+  files_.note_closed(at);
 }
 
 void LogAppender::finish(const EntryHeader& header, bool wants_sync) {

@@ -5,6 +5,7 @@
 #include "protocol/base/bytes.h"
 #include "storage/commitlog/format/commit_log_format.h"
 #include "storage/commitlog/format/log_geometry.h"
+#include "storage/commitlog/state/log_files.h"
 #include "storage/commitlog/write/log_progress.h"
 #include "storage/commitlog/write/log_room.h"
 #include "storage/commitlog/write/tail.h"
@@ -21,8 +22,8 @@ class LogAppender {
     std::uint32_t incarnation = 0;
   };
   /// All outlive it.
-  LogAppender(Options options, Tail& tail, LogProgress& progress, LogRoom& room)
-      : options_(options), tail_(tail), progress_(progress), room_(room) {}
+  LogAppender(Options options, Tail& tail, LogProgress& progress, LogRoom& room, LogFiles& files)
+      : options_(options), tail_(tail), progress_(progress), room_(room), files_(files) {}
 
   /// Room for entries of `bytes` in all. Any thread; errors as LogStore::reserve.
   Result<Reservation> reserve(std::int64_t bytes, Purpose purpose);
@@ -44,6 +45,7 @@ class LogAppender {
   Tail& tail_;
   LogProgress& progress_;
   LogRoom& room_;
+  LogFiles& files_;
 };
 
 }  // namespace braid::storage
