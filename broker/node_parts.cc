@@ -14,6 +14,7 @@
 #include "broker/tiering/admin/remote_admin.h"
 #include "broker/tiering/read/caching_remote_reader.h"
 #include "broker/tiering/service/tiering.h"
+#include "storage/clock/cleaner_state.h"
 
 namespace braid::broker {
 namespace {
@@ -24,6 +25,12 @@ FetchSessions::Limits session_limits(const Config& config) {
   return {static_cast<std::size_t>(std::max<std::int64_t>(0, slots)), kEvictableAfterMs};
 }
 
+/// Every directory saves the clock, but only the one with the metadata takes part in every run.
+storage::AgeClock restore_ages(const StoreParts& store, const protocol::Clock& clock) {
+  return store.directory != nullptr ? storage::load_age_clock(*store.directory->files, clock)
+                                    : storage::AgeClock(clock.wall_now(), clock.now());
+}
+
 }  // namespace
 
 NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_failed)
@@ -31,7 +38,7 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
       authorizer(of.config, of.clock,
                  [this](std::string_view topic) { return std::string(base_topic_of(*metadata.image(), topic)); }),
       quotas(of.config),
-      lane(of.loop, of.clock),
+      lane(of.loop, of.clock, restore_ages(of.store, of.clock)),
       peers(of.loop, of.authentication, of.clock),
       stores(lane, of.store, of.config.integer("producer.id.expiration.ms"), std::move(storage_failed)),
       registry(stores),
@@ -43,7 +50,7 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
       workers(of.worker_threads),
       mapped_reads(of.config, of.loop, of.clock),
       indexer(registry, metadata),
-      groups(registry, metadata, topics, of.config, kGroupKinds, [this] { return directories.is_in_grace_period(); }),
+      groups(registry, metadata, topics, of.config, kGroupKinds, [this] { return directories.is_holding(); }),
       transactions({registry, metadata, topics, producer_ids, peers, of.config},
                    [this](Partition& partition, const protocol::EndTxnMarker& marker) {
                      groups.marker_appended(partition, marker);

@@ -1,6 +1,6 @@
 # Bytes on disk; knows no Kafka message, no API key, no Kafka error code.
 set(commitlog commitlog commitlog/format commitlog/state commitlog/write commitlog/read commitlog/recovery commitlog/maintenance)
-set(cleaner cleaner cleaner/survey cleaner/deadlines cleaner/plan cleaner/job cleaner/retention cleaner/compaction cleaner/relocation cleaner/erasure)
+set(cleaner clock cleaner cleaner/survey cleaner/deadlines cleaner/plan cleaner/job cleaner/retention cleaner/compaction cleaner/relocation cleaner/erasure)
 set(shared . files offsets batches space statistics threads)  # by both layouts
 braid_unit(commit_log ${shared} consumequeue ${commitlog})
 braid_unit(segments segment index partition)

@@ -99,10 +99,9 @@ DiskState DirectorySet::disk_state() const {
   return state == DiskState::kFull && std::ranges::any_of(directories_, has_space) ? DiskState::kHealthy : state;
 }
 
-bool DirectorySet::is_in_grace_period() const {
-  return std::ranges::any_of(directories_, [](const Directory& each) {
-    return each.cleaner() != nullptr && each.cleaner()->is_in_grace_period();
-  });
+bool DirectorySet::is_holding() const {
+  return std::ranges::any_of(
+      directories_, [](const Directory& each) { return each.cleaner() != nullptr && each.cleaner()->is_holding(); });
 }
 
 StoreMask DirectorySet::full_stores() const {

@@ -35,7 +35,7 @@ class DirectorySet {
   /// Empty for a broker that has only ever had one directory, for which disk_state() is enough.
   StoreMask full_stores() const;
   /// Whether the cleaner of some directory holds deletions back; see storage::GracePeriod.
-  bool is_in_grace_period() const;
+  bool is_holding() const;
 
   /// At shutdown, before the stores stop.
   void stop_cleaning();

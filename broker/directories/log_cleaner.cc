@@ -99,7 +99,9 @@ protocol::Result<void> LogCleaner::pause(std::int64_t duration_ms) {
 }
 
 void LogCleaner::report(Severity severity, const std::string& message) {
-  if (severity != Severity::kError) {
+  if (severity == Severity::kAlert) {
+    log(LogLevel::kError, "cleaner", message, {{"directory", path_}});
+  } else if (severity != Severity::kError) {
     log(severity == Severity::kInfo ? LogLevel::kInfo : LogLevel::kWarning, "cleaner", message, {{"directory", path_}});
   } else if (const auto suppressed = error_rate_.admit(lane_.clock().now())) {
     log(LogLevel::kError, "cleaner", message, {{"directory", path_}, {"suppressed", std::to_string(*suppressed)}});
@@ -200,7 +202,7 @@ void LogCleaner::keep_producers(const storage::PartitionKey& key, storage::Offse
 
 void LogCleaner::compacted(const storage::PartitionKey& key, storage::Offset end) {
   if (Partition* const partition = find(key))
-    store_.producer_keeper().prune(*partition, std::min(end, partition->view().compacted_end), lane_.age_now());
+    store_.producer_keeper().prune(*partition, std::min(end, partition->view().compacted_end), lane_.ages());
 }
 
 void LogCleaner::start_moved(const storage::PartitionKey& key) {

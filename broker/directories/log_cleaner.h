@@ -32,7 +32,7 @@ class LogCleaner final : private storage::CleanerHost {
   ~LogCleaner() override;
 
   std::shared_ptr<const storage::CleanerStatus> status() const { return cleaner_.status(); }
-  bool is_in_grace_period() const { return cleaner_.is_in_grace_period(); }
+  bool is_holding() const { return cleaner_.is_holding(); }
   /// Whether more than kEagerDiskPercent of the disk is used. It is measured only while some topic is tiered.
   bool disk_is_nearly_full() const { return is_nearly_full_; }
   const std::shared_ptr<ExpiryApprovals>& approvals() const { return approvals_; }
@@ -54,6 +54,7 @@ class LogCleaner final : private storage::CleanerHost {
   protocol::Result<void> pause(std::int64_t duration_ms) override;
   void report(Severity severity, const std::string& message) override;
   storage::CleanerSettings settings() override;
+  storage::AgeClock& ages() override { return lane_.ages(); }
   std::optional<Cleanable> cleanable(const storage::PartitionKey& key) override;
   storage::CompactionConstraints constraints(const storage::PartitionKey& key, storage::Offset begin,
                                              storage::Offset end) override;

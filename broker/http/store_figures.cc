@@ -150,15 +150,14 @@ TransactionFigures transaction_figures(const Node& node) {
   TransactionFigures figures{.counters = node.transactions.counters()};
   for (const auto& each : node.transactions.runtime().logs())
     for (std::size_t i = 0; i < figures.ids.size() && each->is_loaded(); ++i) figures.ids[i] += each->state_counts()[i];
-  const std::int64_t late_before_ms = node.lane.age_now().milliseconds -
-                                      node.config.integer("transaction.max.timeout.ms") -
-                                      kLateTransactionMargin.count();
+  const storage::AgeClock& ages = node.lane.ages();
+  const std::int64_t late_ms = node.config.integer("transaction.max.timeout.ms") + kLateTransactionMargin.count();
   for (const Partition* const partition : node.registry.partitions()) {
     const ProducerTable::TransactionCounts counts = partition->producers().transaction_counts();
     figures.producers += partition->producers().size();
     figures.open += counts.open;
     figures.aborted += counts.aborted;
-    if (counts.oldest_open_written_at && counts.oldest_open_written_at->milliseconds < late_before_ms)
+    if (counts.oldest_open_written_at && ages.is_older(counts.oldest_open_written_at->milliseconds, late_ms))
       ++figures.late_partitions;
   }
   return figures;

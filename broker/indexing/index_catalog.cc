@@ -7,7 +7,7 @@
 #include "broker/partition/epoch_end.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/stored_partitions.h"
-#include "storage/cleaner/survey/policy.h"
+#include "storage/cleaner/survey/retention_step.h"
 #include "storage/consumequeue/tag_hash.h"
 #include "storage/relocation/relocating_store.h"
 
@@ -70,7 +70,7 @@ void IndexCatalog::configure(const MetadataImage& image) {
       wanted_[image.stored_topic(*view).id].queue_hashes.insert(storage::tag_hash(tag));
   }
   const auto empty = std::make_shared<const IndexedPartition>();
-  segment_ms_min_ = INT64_MAX;
+  file_span_ms_ = INT64_MAX;
   for (const auto& topic : image.by_id) {
     const TopicSettings& settings = *topic->settings;
     const bool has_hashes = tags_ != nullptr && !settings.tag_header.empty();
@@ -79,12 +79,12 @@ void IndexCatalog::configure(const MetadataImage& image) {
     wanted.keys = settings.indexes_keys;
     wanted.tag_header = settings.tag_header;
     wanted.partition_count = topic->partition_count;
-    wanted.segment_ms = settings.cleaning.segment_ms;
-    if (wanted.keys) segment_ms_min_ = std::min(segment_ms_min_, wanted.segment_ms);
+    wanted.erasure_ms = storage::erasure_ms(settings.cleaning);
+    if (wanted.keys) file_span_ms_ = std::min(file_span_ms_, storage::shared_file_span_ms(settings.cleaning));
     const auto old = before.find(topic->id);
     if (old != before.end() && old->second == wanted) continue;
-    if (old != before.end() && old->second.keys && wanted.segment_ms < old->second.segment_ms)
-      losses_.deadline_ms_max = std::min(losses_.deadline_ms_max, deadline_ms(wanted.segment_ms));
+    if (old != before.end() && old->second.keys && wanted.erasure_ms < old->second.erasure_ms)
+      losses_.deadline_ms_max = std::min(losses_.deadline_ms_max, deadline_ms(wanted.erasure_ms));
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {
       Entry& entry = entries_.try_emplace({topic->id, storage::QueueId{index}}, Entry{empty}).first->second;
       entry.outdated = true;
@@ -94,7 +94,7 @@ void IndexCatalog::configure(const MetadataImage& image) {
   if (!before.empty() && std::ranges::all_of(before, is_wanted)) return;  // the first call checks the checkpoint's
   for (auto& [id, entry] : entries_) {
     const auto old = before.find(id.topic);  // missing if the topic was deleted while the broker was down
-    if (!wanted_.contains(id.topic)) note_loss(id, entry, old == before.end() ? 0 : old->second.segment_ms);
+    if (!wanted_.contains(id.topic)) note_loss(id, entry, old == before.end() ? 0 : old->second.erasure_ms);
   }
   if (std::erase_if(entries_, [&](const auto& entry) { return !wanted_.contains(entry.first.topic); }) > 0)
     changed_ = true;
@@ -106,7 +106,7 @@ const Partition* IndexCatalog::refresh(const IndexedId& id, Entry& entry) {
   if (partition == nullptr) {
     entry.replaced_keys = {};
     if (entry.state->ends().end.value > 0) {  // the replica has moved to another broker
-      note_loss(id, entry, wanted.segment_ms);
+      note_loss(id, entry, wanted.erasure_ms);
       update(entry, {});
       entry.outdated = true;
     }
@@ -120,9 +120,9 @@ const Partition* IndexCatalog::refresh(const IndexedId& id, Entry& entry) {
   const storage::LeaderEpoch epoch = indexed_epoch(*partition, truncated ? start : old.ends().end);
   const std::uint32_t generation = compaction_generation(*partition);
   if (std::exchange(entry.generation, generation) != generation && partition->view().compacted_end > start)
-    note_loss(id, entry, wanted.segment_ms, partition->view().compacted_end);
-  if (start > old.start) note_loss(id, entry, wanted.segment_ms, start);
-  if (truncated || !wanted.keys) note_loss(id, entry, wanted.segment_ms);
+    note_loss(id, entry, wanted.erasure_ms, partition->view().compacted_end);
+  if (start > old.start) note_loss(id, entry, wanted.erasure_ms, start);
+  if (truncated || !wanted.keys) note_loss(id, entry, wanted.erasure_ms);
   entry.replaced_keys.begin = std::max(entry.replaced_keys.begin, start);
   const bool has_hashes =
       tags_ != nullptr && !wanted.tag_header.empty() && queue_tags_of(*partition)->stores_hashes(id.topic, id.queue);
@@ -154,15 +154,15 @@ void IndexCatalog::apply(const Wanted& wanted, IndexedPartition& state) {
   }
 }
 
-std::int64_t IndexCatalog::deadline_ms(std::int64_t segment_ms) const {
-  return storage::later_by(registry_.lane().clock().wall_now().milliseconds, segment_ms);
+std::int64_t IndexCatalog::deadline_ms(std::int64_t erasure_ms) const {
+  return storage::later_by(registry_.lane().clock().wall_now().milliseconds, erasure_ms);
 }
 
-void IndexCatalog::note_loss(const IndexedId& id, Entry& entry, std::int64_t segment_ms, Offset end) {
+void IndexCatalog::note_loss(const IndexedId& id, Entry& entry, std::int64_t erasure_ms, Offset end) {
   if (end.value == INT64_MAX) entry.replaced_keys = {};
   if (!entry.state->keys_end) return;
   storage::KeyLosses::Loss& loss = losses_.partitions[id];
-  loss = {std::max(loss.end, end), std::min(loss.deadline_ms, deadline_ms(segment_ms)), entry.generation};
+  loss = {std::max(loss.end, end), std::min(loss.deadline_ms, deadline_ms(erasure_ms)), entry.generation};
   changed_ = true;
 }
 

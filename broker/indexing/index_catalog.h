@@ -48,8 +48,8 @@ class IndexCatalog {
 
   /// The indexed records that have stopped being served since the last call.
   storage::KeyLosses take_losses() { return std::exchange(losses_, {}); }
-  /// The smallest segment.ms of the topics whose keys are indexed.
-  std::int64_t segment_ms_min() const { return segment_ms_min_; }
+  /// How long an IndexFile may be written to, so that retention empties it before it has to be replaced.
+  std::int64_t file_span_ms() const { return file_span_ms_; }
 
   /// Whether there is a change since the last take_checkpoint().
   bool changed() const { return changed_; }
@@ -62,16 +62,16 @@ class IndexCatalog {
   struct Wanted {
     std::int32_t partition_count = 0;
     bool keys = false;
-    std::int64_t segment_ms = 0;
+    std::int64_t erasure_ms = 0;
     std::string tag_header;
     std::set<std::int64_t> queue_hashes;
     bool operator==(const Wanted&) const = default;
   };
 
   void apply(const Wanted& wanted, storage::IndexedPartition& state);
-  std::int64_t deadline_ms(std::int64_t segment_ms) const;
+  std::int64_t deadline_ms(std::int64_t erasure_ms) const;
   /// Records below `end` are no longer served. Without `end`, all of the partition's entries are obsolete.
-  void note_loss(const storage::IndexedId& id, Entry& entry, std::int64_t segment_ms,
+  void note_loss(const storage::IndexedId& id, Entry& entry, std::int64_t erasure_ms,
                  storage::Offset end = storage::Offset{INT64_MAX});
 
   PartitionRegistry& registry_;
@@ -80,7 +80,7 @@ class IndexCatalog {
   std::map<storage::IndexedId, Entry> entries_;
   std::int64_t last_queue_id_;
   storage::KeyLosses losses_;
-  std::int64_t segment_ms_min_ = INT64_MAX;
+  std::int64_t file_span_ms_ = INT64_MAX;
   bool changed_ = false;
 };
 

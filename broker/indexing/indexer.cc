@@ -167,8 +167,8 @@ void Indexer::follow_changes() {
 }
 
 void Indexer::advance_replacement() {
-  // The rest of the time is for retention to reach the end of the file.
-  writer_->set_roll_ms(catalog_->segment_ms_min() / 4 * 3);
+  // The rest of the time is for the retention check that reaches the end of the file.
+  writer_->set_roll_ms(catalog_->file_span_ms() / 5 * 4);
   auto& entries = catalog_->entries();
   if (const auto spans = writer_->begin_replacement()) {
     for (const auto& [id, span] : *spans) {

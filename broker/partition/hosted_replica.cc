@@ -153,7 +153,7 @@ HostedReplica::Change HostedReplica::truncate(EpochStart next) {
                         next.start);
   }
   partition_.high_watermark_ = std::min(partition_.high_watermark_, end);
-  partition_.store().producer_keeper().truncated(partition_, lane_.age_now());
+  partition_.store().producer_keeper().truncated(partition_, lane_.ages());
   partition_.changed();
   return truncated;
 }

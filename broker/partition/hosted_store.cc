@@ -84,7 +84,7 @@ void HostedStore::stop_reading() {
 void HostedStore::stop() {
   stop_reading();
   if (threads_ == nullptr) return;
-  if (!failed_) producer_keeper_.keep_all(lane_.age_now());
+  if (!failed_) producer_keeper_.keep_all(lane_.ages());
   if (const auto stopped = threads_->stop(); stopped.has_error()) fail();
   threads_.reset();
 }
@@ -150,7 +150,7 @@ storage::Appended HostedStore::append(Partition& partition, protocol::ByteView b
 void HostedStore::note_append(Partition& partition, protocol::ByteView batch, const storage::Appended& appended,
                               protocol::Instant began) {
   const TopicSettings& settings = partition.settings();
-  producer_keeper_.appended(partition, batch, appended, lane_.age_clock());
+  producer_keeper_.appended(partition, batch, appended, lane_);
   appended_ = appended.end_position;
   partition.appended_bytes_ += std::ssize(batch);
   const std::int64_t records = appended.end.value - appended.base.value;
@@ -300,7 +300,7 @@ void HostedStore::turn() {
   bury();
   if (on_growth_ && progress.written >= growth_position_) growth_position_ = on_growth_();
   LargeBlockPool::shared().release_idle(lane_.clock().now());
-  producer_keeper_.turn(lane_.age_now());
+  producer_keeper_.turn(lane_.ages());
 }
 
 void HostedStore::advance(AckQueue& queue, LogPosition position) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
+#include <chrono>
 #include <functional>
 #include <utility>
 #include <vector>
@@ -8,24 +9,33 @@
 #include "broker/partition/ack_queue.h"
 #include "broker/partition/deadlines.h"
 #include "broker/partition/pending_operations.h"
-#include "broker/runtime/age_clock.h"
 #include "broker/runtime/lane.h"
 #include "protocol/base/clock.h"
+#include "storage/clock/age_clock.h"
 
 namespace braid::broker {
 
 /// The lane together with what all of its jobs share: clocks, deadlines, and waiting for any store to make progress.
-/// Apart from the functions of Lane and the clocks, it is used on the lane only.
+/// Apart from the functions of Lane, clock() and steady_now(), it is used on the lane only.
 class LaneServices final : public Lane {
  public:
   /// The loop and the clock must outlive this object.
   LaneServices(boost::asio::io_context& context, const protocol::Clock& time)
-      : Lane(context), clock_(time), age_clock_(time), deadlines_(context, time) {}
+      : LaneServices(context, time, storage::AgeClock(time.wall_now(), time.now())) {}
+  LaneServices(boost::asio::io_context& context, const protocol::Clock& time, storage::AgeClock restored)
+      : Lane(context), clock_(time), ages_(std::move(restored)), deadlines_(context, time) {}
 
   const protocol::Clock& clock() const { return clock_; }
-  const AgeClock& age_clock() const { return age_clock_; }
-  /// The time by which producers and committed offsets expire.
-  protocol::WallTime age_now() const { return age_clock_.now(); }
+  /// The clock by which everything expires, advanced to the present.
+  storage::AgeClock& ages() {
+    ages_.advance(clock_.wall_now(), clock_.now());
+    return ages_;
+  }
+  /// The monotonic clock, counted from the wall time at startup. It is for pauses and intervals, never for an expiry.
+  protocol::WallTime steady_now() const {
+    return {started_wall_.milliseconds +
+            std::chrono::floor<std::chrono::milliseconds>(clock_.now() - started_).count()};
+  }
   Deadlines& deadlines() { return deadlines_; }
   PendingOperations& pending() { return pending_; }
 
@@ -42,7 +52,9 @@ class LaneServices final : public Lane {
   friend class StoreSet;
 
   const protocol::Clock& clock_;
-  const AgeClock age_clock_;
+  const protocol::Instant started_ = clock_.now();
+  const protocol::WallTime started_wall_ = clock_.wall_now();
+  storage::AgeClock ages_;
   Deadlines deadlines_;
   PendingOperations pending_;
   std::function<void()> wake_writers_;

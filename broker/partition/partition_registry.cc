@@ -47,7 +47,7 @@ std::vector<Partition*> PartitionRegistry::partitions() {
 }
 
 ProducerTable& PartitionRegistry::producers(Partition& partition) {
-  partition.store().producer_keeper().expire(partition, lane_.age_now());
+  partition.store().producer_keeper().expire(partition, lane_.ages());
   return partition.producers();
 }
 
@@ -93,7 +93,7 @@ std::vector<Partition*> PartitionRegistry::try_restore_producers(ProducerKeeper:
     for (Partition* const partition : waiting)
       if (&partition->store() == store) own.push_back(partition);
     if (own.empty()) continue;
-    own = store->producer_keeper().restore(own, lane_.age_now(), patience);
+    own = store->producer_keeper().restore(own, lane_.ages(), patience);
     unrestored_.insert(unrestored_.end(), own.begin(), own.end());
   }
   return unrestored_;

@@ -36,7 +36,7 @@ protocol::Result<ProduceAppender::Stored> ProduceAppender::append(Partition& par
                                                                   const storage::BatchLoan* loan) {
   const auto producer = ProducerBatch::of(protocol::RecordBatch(batch));
   if (const auto writable = partition.check_writable(acks_); writable.has_error()) {
-    if (producer) registry_.producers(partition).expect_retry(*producer, registry_.lane().age_now());
+    if (producer) registry_.producers(partition).expect_retry(*producer, registry_.lane().ages().stamp());
     return writable.error();
   }
   if (producer) {

@@ -6,12 +6,13 @@
 #include <string>
 
 #include "broker/logging/log.h"
+#include "broker/partition/lane_services.h"
 #include "broker/partition/producer_replay.h"
 
 namespace braid::broker {
 namespace {
 
-using protocol::WallTime;
+using storage::AgeClock;
 using storage::Offset;
 
 constexpr std::size_t kKeepIntervalBytes = std::size_t{16} << 20;  // a start reads about so much again: 50 ms
@@ -27,7 +28,7 @@ void warn_of_incomplete_state(const Partition& partition, std::optional<Offset> 
 
 }  // namespace
 
-std::vector<Partition*> ProducerKeeper::restore(std::span<Partition* const> partitions, WallTime now,
+std::vector<Partition*> ProducerKeeper::restore(std::span<Partition* const> partitions, const AgeClock& ages,
                                                 Patience patience) {
   std::vector<ProducerReplay> replays;
   for (Partition* const partition : partitions) {
@@ -43,11 +44,11 @@ std::vector<Partition*> ProducerKeeper::restore(std::span<Partition* const> part
     const Offset next = usable && !lacks_batches && !lacks_markers ? view.kept_as_of : view.start;
     if (next < view.end) replays.push_back({.partition = partition, .next = next, .end = view.end});
   }
-  replay_producers(store_, replays, now, patience == Patience::kWaits);
+  replay_producers(store_, replays, ages.stamp(), patience == Patience::kWaits);
   for (Partition* const partition : partitions) {
     const storage::PartitionView view = store_.view(partition->place().stored);
     partition->producers().commit(partition->high_watermark());
-    partition->producers().prune({now.milliseconds - expiration_ms_}, std::max(view.start, view.compacted_end));
+    partition->producers().prune(ages, expiration_ms_, std::max(view.start, view.compacted_end));
   }
 
   std::vector<Partition*> postponed;
@@ -64,9 +65,9 @@ std::vector<Partition*> ProducerKeeper::restore(std::span<Partition* const> part
 }
 
 void ProducerKeeper::appended(Partition& partition, protocol::ByteView batch, const storage::Appended& place,
-                              const AgeClock& clock) {
+                              LaneServices& lane) {
   if (const protocol::RecordBatch header(batch); header.has_producer_id())
-    partition.apply_to_producers(header, place.base, place.end_position, clock.now(), expects_truncation_);
+    partition.apply_to_producers(header, place.base, place.end_position, lane.ages().stamp(), expects_truncation_);
   if (!partition.UnkeptHook::is_linked()) changed_.push_back(partition);
   appended_bytes_ += batch.size();
   if (appended_bytes_ < std::max(kKeepIntervalBytes, kAppendedBytesPerKeptByte * kept_bytes_)) return;
@@ -74,11 +75,11 @@ void ProducerKeeper::appended(Partition& partition, protocol::ByteView batch, co
   due_.splice(due_.end(), changed_);
 }
 
-void ProducerKeeper::truncated(Partition& partition, WallTime now) {
+void ProducerKeeper::truncated(Partition& partition, const AgeClock& ages) {
   if (!partition.producers().roll_back(store_.view(partition.place().stored).end) &&
-      !restore(std::array{&partition}, now, Patience::kGoesOn).empty())
-    return;              // the disk hangs, and an incomplete state must not be saved
-  keep(partition, now);  // the truncation may have dropped the saved state
+      !restore(std::array{&partition}, ages, Patience::kGoesOn).empty())
+    return;               // the disk hangs, and an incomplete state must not be saved
+  keep(partition, ages);  // the truncation may have dropped the saved state
 }
 
 void ProducerKeeper::reset(Partition& partition, protocol::ByteView state) {
@@ -98,35 +99,35 @@ void ProducerKeeper::keep_below(Partition& partition, Offset end) {
   save(partition);
 }
 
-void ProducerKeeper::prune(Partition& partition, Offset below, WallTime now) {
-  if (!partition.producers().prune({now.milliseconds - expiration_ms_}, below)) return;
+void ProducerKeeper::prune(Partition& partition, Offset below, const AgeClock& ages) {
+  if (!partition.producers().prune(ages, expiration_ms_, below)) return;
   partition.UnkeptHook::unlink();
   pruned_.push_back(partition);  // the store's copy shrinks too
 }
 
-void ProducerKeeper::expire(Partition& partition, WallTime now) const {
-  partition.producers().expire({now.milliseconds - expiration_ms_});
+void ProducerKeeper::expire(Partition& partition, const AgeClock& ages) const {
+  partition.producers().expire(ages, expiration_ms_);
 }
 
-void ProducerKeeper::turn(WallTime now) {
+void ProducerKeeper::turn(const AgeClock& ages) {
   // Each list has its own limit, so that neither starves the other.
   const auto keep_some = [&](Unkept& partitions) {
     std::size_t bytes = 0;
-    while (!partitions.empty() && bytes < kKeptBytesPerTurn) bytes += 1 + keep(partitions.front(), now);
+    while (!partitions.empty() && bytes < kKeptBytesPerTurn) bytes += 1 + keep(partitions.front(), ages);
     return bytes;
   };
   keep_some(pruned_);
   kept_bytes_ += keep_some(due_);
 }
 
-void ProducerKeeper::keep_all(WallTime now) {
+void ProducerKeeper::keep_all(const AgeClock& ages) {
   due_.splice(due_.end(), pruned_);
   due_.splice(due_.end(), changed_);
-  while (!due_.empty()) keep(due_.front(), now);
+  while (!due_.empty()) keep(due_.front(), ages);
 }
 
-std::size_t ProducerKeeper::keep(Partition& partition, WallTime now) {
-  expire(partition, now);
+std::size_t ProducerKeeper::keep(Partition& partition, const AgeClock& ages) {
+  expire(partition, ages);
   return save(partition);
 }
 

@@ -6,11 +6,12 @@
 #include <vector>
 
 #include "broker/partition/partition.h"
-#include "broker/runtime/age_clock.h"
-#include "protocol/base/clock.h"
+#include "storage/clock/age_clock.h"
 #include "storage/log_store.h"
 
 namespace braid::broker {
+
+class LaneServices;
 
 /// Has the store keep what partitions know of their producers, so that a start reads little of them again: of every
 /// partition that was appended to, once so many bytes were appended to all of them together. The lane's.
@@ -22,7 +23,8 @@ class ProducerKeeper {
   enum class Patience : std::uint8_t { kWaits, kGoesOn };
   /// Restores partitions that are not served yet, from their stored state and the batches after it. Waits for the disk.
   /// With kWaits, returns those whose queues are being rebuilt, to be tried again later.
-  std::vector<Partition*> restore(std::span<Partition* const> partitions, protocol::WallTime now, Patience patience);
+  std::vector<Partition*> restore(std::span<Partition* const> partitions, const storage::AgeClock& ages,
+                                  Patience patience);
 
   void set_expiration(std::int64_t expiration_ms) { expiration_ms_ = expiration_ms; }
 
@@ -30,9 +32,9 @@ class ProducerKeeper {
   void expect_truncation() { expects_truncation_ = true; }
 
   /// Applies any appended batch to the partition's producer state, on leaders and followers alike.
-  void appended(Partition& partition, protocol::ByteView batch, const storage::Appended& place, const AgeClock& clock);
+  void appended(Partition& partition, protocol::ByteView batch, const storage::Appended& place, LaneServices& lane);
   /// The store has truncated the partition. Waits for the disk only if committed batches of a producer were removed.
-  void truncated(Partition& partition, protocol::WallTime now);
+  void truncated(Partition& partition, const storage::AgeClock& ages);
   /// The store has emptied the partition. `state` is the leader's ProducerTable::encode_below() of the new log start.
   void reset(Partition& partition, protocol::ByteView state);
   /// Adds the leader's producers whose batches all lie below its log start.
@@ -40,20 +42,20 @@ class ProducerKeeper {
   /// Must precede the deletion or compaction of the committed batches below `end`, which a restart then cannot replay.
   void keep_below(Partition& partition, storage::Offset end);
   /// Frees expired producers, and the aborted transactions below an offset that is durably deleted or compacted.
-  void prune(Partition& partition, storage::Offset below, protocol::WallTime now);
+  void prune(Partition& partition, storage::Offset below, const storage::AgeClock& ages);
   /// Forgets who was silent too long.
-  void expire(Partition& partition, protocol::WallTime now) const;
+  void expire(Partition& partition, const storage::AgeClock& ages) const;
 
   /// Keeps some of what is due: at least one partition, and not many bytes.
-  void turn(protocol::WallTime now);
+  void turn(const storage::AgeClock& ages);
   /// All of it, as the last thing before a clean stop.
-  void keep_all(protocol::WallTime now);
+  void keep_all(const storage::AgeClock& ages);
 
  private:
   using Unkept = boost::intrusive::list<Partition, boost::intrusive::base_hook<Partition::UnkeptHook>,
                                         boost::intrusive::constant_time_size<false>>;
 
-  std::size_t keep(Partition& partition, protocol::WallTime now);
+  std::size_t keep(Partition& partition, const storage::AgeClock& ages);
   std::size_t save(Partition& partition);
 
   storage::LogStore& store_;

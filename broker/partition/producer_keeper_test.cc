@@ -220,7 +220,8 @@ TEST_F(ProducerKeeperTest, PruningOnePartitionDoesNotPostponeSavingAnother) {
   int sent = 0;
   for (; appended.view().kept_as_of == storage::Offset{} && sent < 100; ++sent) {
     // One more producer has expired each time.
-    pruned.store().producer_keeper().prune(pruned, storage::Offset{}, {now_ms + kExpirationMs + sent + 1});
+    pruned.store().producer_keeper().prune(pruned, storage::Offset{},
+                                           storage::AgeClock(protocol::WallTime{now_ms + kExpirationMs + sent + 1}));
     ASSERT_EQ(produce(node, large).error, ErrorCode::kNone);
   }
   ASSERT_GT(pruned.view().kept_state.size(), large.size());
@@ -232,9 +233,9 @@ TEST_F(ProducerKeeperTest, ACleanStopSavesAPartitionThatWasPrunedSinceItsLastApp
   Partition& partition = *node.node().registry.find(create_topic(node, "t"), 0);
   ASSERT_EQ(produce(node, batch_of(1, 0)).base_offset, 0);
   ProducerKeeper& keeper = partition.store().producer_keeper();
-  keeper.prune(partition, storage::Offset{}, {INT64_MAX});
+  keeper.prune(partition, storage::Offset{}, storage::AgeClock(protocol::WallTime{INT64_MAX / 2}));
   ASSERT_TRUE(partition.producers().empty());
-  keeper.keep_all(node.node().clock.wall_now());
+  keeper.keep_all(node.node().lane.ages());
   EXPECT_EQ(partition.view().kept_as_of.value, 2);
 }
 

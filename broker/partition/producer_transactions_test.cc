@@ -85,7 +85,8 @@ TEST(ProducerTransactions, MatchTheModelThroughCommitsTruncationsSnapshotsAndDel
       for (std::int64_t at = committed.value; at < std::ssize(writes); ++at)
         writes[static_cast<std::size_t>(at)].apply_to(table, at, true);
     }
-    if (round % 40 == 0) table.prune({kNow.milliseconds + 1}, start = Offset{committed.value / 3});
+    if (round % 40 == 0)
+      table.prune(storage::AgeClock(protocol::WallTime{kNow.milliseconds + 1}), 0, start = Offset{committed.value / 3});
     const Offset begin{between(start.value, committed.value)};
     expect_model(table, writes, committed, begin, Offset{begin.value + between(1, 100)});
   }
@@ -190,7 +191,7 @@ TEST(ProducerTransactions, ABatchCannotOvertakeAFirstOneThatMustBeRetried) {
   table.expect_retry({ProducerId{7}, 0, 5, 5}, kNow);
   EXPECT_TRUE(table.judge({ProducerId{7}, 0, 5, 5}).has_error());
   EXPECT_TRUE(table.judge({ProducerId{7}, 0, 3, 4}).has_value());
-  table.prune({kNow.milliseconds + 1}, Offset{0});
+  table.prune(storage::AgeClock(protocol::WallTime{kNow.milliseconds + 1}), 0, Offset{0});
   EXPECT_TRUE(table.empty());
 }
 

@@ -166,7 +166,7 @@ class Simulation {
   void fail_target_over() {
     ProducerTable& producers = world_.target.producers;
     ASSERT_TRUE(producers.decode(producers.encode()));
-    producers.expire({INT64_MAX});
+    producers.expire(storage::AgeClock(protocol::WallTime{INT64_MAX / 2}), 0);
     world_.step(world_.brokers[world_.leader],
                 chance(50) ? ScheduleCallFault::kLostResponse : ScheduleCallFault::kLostRequest);
   }

@@ -145,7 +145,7 @@ void Schedules::for_each_status(const std::function<void(const std::string&, con
 // -- steps of the wall clock
 
 std::int64_t Schedules::wall_clock_offset_ms() const {
-  return registry_.lane().clock().wall_now().milliseconds - registry_.lane().age_now().milliseconds;
+  return registry_.lane().clock().wall_now().milliseconds - registry_.lane().steady_now().milliseconds;
 }
 
 /// Partitions sleep on the monotonic clock, so one timer watches for the wall clock to move against it.

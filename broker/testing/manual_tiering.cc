@@ -165,7 +165,7 @@ void ManualTiering::trim(std::int64_t offset, std::int32_t index) {
   begin_trim(offset, index);
   Partition& trimmed = partition(index);
   protocol::check(eventually([&] { return trimmed.view().start.value >= offset; }), "the trim is synced");
-  trimmed.store().producer_keeper().prune(trimmed, trimmed.view().start, node().node().lane.age_now());
+  trimmed.store().producer_keeper().prune(trimmed, trimmed.view().start, node().node().lane.ages());
 }
 
 void ManualTiering::move_all(const Upload& upload) {

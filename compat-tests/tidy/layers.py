@@ -52,7 +52,7 @@ ORDER = {
                "api/group_reports", "net", "http", "http/explorer", ""],
     "tools": ["bench/host", "bench/client", "bench/workload", "bench/sample", "bench/site", "bench/report", "bench/compare",
               "rebalance/plan", "rebalance/execution", "rebalance/requests", "cli/exit_code", "cli/client", "cli/admin", "cli/cluster", "cli", "main"],
-    "storage": ["limits", "errors", "types", "env", "files", "offsets", "batches", "space", "statistics", "", "threads",
+    "storage": ["limits", "errors", "types", "env", "files", "clock", "offsets", "batches", "space", "statistics", "", "threads",
                 "segment", "consumequeue", "index", "commitlog/format", "commitlog/state", "commitlog/write",
                 "commitlog/read", "commitlog/recovery", "commitlog/open_shard", "commitlog/maintenance", "commitlog", "partition", "layout",
                 "relocation", "compaction", "cleaner/limits", "cleaner/survey", "cleaner/deadlines", "cleaner/plan", "cleaner/job",

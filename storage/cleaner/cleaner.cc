@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,26 +17,11 @@ using Severity = CleanerHost::Severity;
 }  // namespace
 
 Cleaner::Cleaner(RelocatingStore& store, CleanerHost& host, const protocol::Clock& clock)
-    : files_(store.relocated_files().file_system()),
-      host_(host),
-      clock_(clock),
-      started_(clock.now()),
-      started_ms_(clock.wall_now().milliseconds),
-      access_(store, host, clock),
-      arrivals_(started_ms_) {
-  std::set<TopicId>& existing = initial_topics_.emplace();
-  for (const PartitionId id : store.partitions()) {
-    const PartitionView view = store.view(id);
-    if (!existing.contains(view.topic) && host.cleanable({view.topic, view.queue})) existing.insert(view.topic);
-  }
-}
+    : host_(host), clock_(clock), started_(clock.now()), access_(store, host, clock) {}
 
 std::int64_t Cleaner::uptime_ms() const {
   return std::chrono::duration_cast<std::chrono::milliseconds>(clock_.now() - started_).count();
 }
-
-// A forward jump of the wall clock must not age old records, and a backward jump must not make new ones look old.
-std::int64_t Cleaner::now_ms() const { return std::min(started_ms_ + uptime_ms(), clock_.wall_now().milliseconds); }
 
 CleanerSchedule::Traffic Cleaner::traffic() {
   return {access_.store().changes().appended(), access_.store().layout().tail_bytes(), relocation_.has_planned_work()};
@@ -58,15 +42,11 @@ Result<void> Cleaner::await_tick() {
 
 void Cleaner::run() {
   while (tick().has_value() && await_tick().has_value()) continue;
-  erasure_.finish(now_ms());
-  if (grace_.reason != GracePeriod::Reason::kNone) save_state();
+  erasure_.finish(grace_.now_ms());
+  grace_.finish();
 }
 
 Result<void> Cleaner::tick() {
-  if (const auto existing = std::exchange(initial_topics_, std::nullopt)) {
-    grace_ = GracePeriod::load(files_, *existing, started_ms_);
-    save_state();
-  }
   TRY_DO(run_round_if_due());
   if (!has_work()) return protocol::ok();
   // Counted from the end of a round, so that slow rounds leave time for the jobs.
@@ -91,15 +71,18 @@ Result<void> Cleaner::run_step() {
     turn_ = (turn_ + 1) % jobs_.size();
   } while (!jobs_[turn_]->has_work());
   access_.begin_step();
-  TRY_DO(access_.contain(jobs_[turn_]->step(now_ms()), jobs_[turn_]->activity()));
+  TRY_DO(access_.contain(jobs_[turn_]->step(grace_.now_ms()), jobs_[turn_]->activity()));
   if (moved_bytes() > before_bytes) schedule_.request_round();
   return access_.contain(access_.sweep(), "deleting relocated segments");
 }
 
 Result<void> Cleaner::run_round_if_due() {
   CleanerSchedule::Observation seen;
+  AgeClock ages;
   const auto look = [&] {
     settings_ = host_.settings();
+    host_.ages().set_grace(settings_.grace_ms);
+    ages = host_.ages();
     seen.deletions = access_.store().changes().deletions();
     seen.traffic = traffic();
   };
@@ -111,11 +94,11 @@ Result<void> Cleaner::run_round_if_due() {
   const std::int64_t at_ms = uptime_ms();
   const std::int64_t elapsed_ms = at_ms - std::exchange(tick_at_ms_, at_ms);
   retention_.elapsed(elapsed_ms);
-  advance_grace_period(elapsed_ms);
+  follow_clock(std::move(ages));
 
   seen.uptime_ms = at_ms;
-  seen.now_ms = now_ms();
-  seen.available_bytes = access_.disk_pressure().available_bytes;
+  seen.now_ms = grace_.now_ms();
+  seen.disk = access_.disk_pressure();
   seen.has_refused = access_.store().changes().take_disk_full();
   const std::optional<CleanerSchedule::Checks> checks = schedule_.begin_round(seen, planning_.plan());
   return checks ? run_round(seen, *checks) : protocol::ok();
@@ -127,10 +110,15 @@ Result<void> Cleaner::run_round(const CleanerSchedule::Observation& seen, const 
   // Before the survey, so that what is appended in between is never taken for dead bytes.
   TRY_DO(access_.contain(access_.update_shared_files(shared_files_), "reading the sizes of the CommitLog files"));
   TRY(Survey survey, access_.survey(shared_files_, planning_.plan().wanted_files));
-  const std::int64_t latest_ms = std::max(started_ms_ + uptime_ms(), clock_.wall_now().milliseconds);
+  // The clock must know every jump that came before a surveyed record.
+  AgeClock ages;
+  TRY_DO(host_.on_lane([&] { ages = host_.ages(); }));
+  follow_clock(std::move(ages));
+  for (SurveyedPartition& partition : survey) partition.clock = &grace_.ages();
+  const std::int64_t latest_ms = grace_.ages().stamp().milliseconds;
   arrivals_.update(survey, latest_ms);
-  TRY_DO(retention_.measure(survey, now_ms()));
-  TRY_DO(announce_grace_period(survey));
+  TRY_DO(retention_.measure(survey, grace_.now_ms()));
+  TRY_DO(grace_.report(survey, retention_));
   const bool lacks_inodes = check_inodes();
   for (SurveyedPartition& partition : survey) {
     CleaningPolicy& policy = partition.policy;
@@ -141,7 +129,8 @@ Result<void> Cleaner::run_round(const CleanerSchedule::Observation& seen, const 
   }
 
   for (CleanerJob* const job : jobs_) {
-    const CleanerRound round{survey, shared_files_, settings_, seen, checks, planning_.plan(), now_ms(), latest_ms};
+    const CleanerRound round{survey, shared_files_,    settings_,       seen,
+                             checks, planning_.plan(), grace_.now_ms(), latest_ms};
     TRY_DO(access_.contain(job->run_round(round), job->activity()));
   }
   TRY_DO(access_.contain(access_.sweep(), "deleting relocated segments"));
@@ -152,11 +141,10 @@ Result<void> Cleaner::run_round(const CleanerSchedule::Observation& seen, const 
 }
 
 Result<void> Cleaner::publish_status() {
-  const bool holds = grace_.reason != GracePeriod::Reason::kNone;
   auto latest = std::make_shared<const CleanerStatus>(
       CleanerStatus{.counters = access_.counters(),
                     .space = space_,
-                    .grace_left_ms = holds ? settings_.grace_ms - grace_.elapsed_ms : 0,
+                    .grace_left_ms = grace_.left_ms(),
                     .shortfall_bytes = planning_.shortfall_bytes(),
                     .backlog_bytes = planning_.plan().backlog_bytes,
                     .overdue_log_bytes = planning_.overdue_log_bytes(),
@@ -174,57 +162,12 @@ bool Cleaner::check_inodes() {
   return disk.lacks_inodes;
 }
 
-Result<void> Cleaner::announce_grace_period(const Survey& survey) {
-  if (grace_.reason == GracePeriod::Reason::kNone || std::exchange(grace_announced_, true)) return protocol::ok();
-  const std::string cause = grace_.reason == GracePeriod::Reason::kUpgrade
-                                ? "retention and compaction have never run on this data directory; they"
-                                : "the clock is more than a day ahead of the last run; retention.ms and compaction";
-  host_.report(Severity::kWarning, cause + " are on hold for existing topics for another " +
-                                       std::to_string((settings_.grace_ms - grace_.elapsed_ms + 59'999) / 60'000) +
-                                       " minutes, and no group offsets expire. Set log.cleaner.grace.ms=0 to end the "
-                                       "grace period now");
-  std::set<TopicId> announced;
-  for (const SurveyedPartition& partition : survey) {
-    const TopicId& topic = partition.entry.key.topic;
-    if (!grace_.topics.contains(topic) || announced.contains(topic) || partition.spans.empty()) continue;
-    // Tiered storage names the topics that will lose remote records.
-    if (partition.has_local_limits || partition.frees_full_disk) continue;
-    const bool expires = retention_.would_expire(partition, later_by(now_ms(), settings_.grace_ms - grace_.elapsed_ms));
-    TRY_DO(host_.pause(0));  // a shutdown also makes the read fail
-    if (!expires && !partition.policy.compacts) continue;
-    announced.insert(topic);
-    const std::string setting = expires ? "retention.ms=" + std::to_string(partition.policy.retention_ms) +
-                                              ", retention.bytes=" + std::to_string(partition.policy.retention_bytes)
-                                        : "cleanup.policy=compact";
-    host_.report(Severity::kWarning,
-                 "topic " + partition.topic_name + " will lose records when the grace period ends (" + setting + ")");
-  }
-  return protocol::ok();
-}
-
-void Cleaner::advance_grace_period(std::int64_t elapsed_ms) {
-  if (grace_.reason != GracePeriod::Reason::kNone) {
-    grace_.elapsed_ms += elapsed_ms;
-    if (grace_.elapsed_ms >= settings_.grace_ms) {
-      grace_ = {};
-      schedule_.request_round();
-      save_state();
-      host_.report(Severity::kInfo, "the grace period has ended: retention, compaction and offset expiry resume");
-    }
-  }
-  is_in_grace_period_ = grace_.reason != GracePeriod::Reason::kNone;
-  if (tick_at_ms_ - saved_at_ms_ >= kCleanerStateIntervalMs) save_state();
-}
-
-// If this fails, the worst outcome is another grace period after a restart.
-void Cleaner::save_state() {
-  saved_at_ms_ = tick_at_ms_;
-  if (const std::int64_t jump_ms = clock_.wall_now().milliseconds - now_ms(); jump_ms > kClockSkewMs)
-    host_.report(Severity::kWarning,
-                 "the clock has jumped forward by " + std::to_string(jump_ms / 1000) +
-                     " seconds; retention and compaction are late by as much until the broker is restarted");
-  if (const auto saved = grace_.save(files_, now_ms()); saved.has_error())
-    host_.report(Severity::kWarning, "cannot write " + std::string(kCleanerStatePath) + ": " + saved.error().message());
+void Cleaner::follow_clock(AgeClock latest) {
+  const GracePeriod::Change change = grace_.update(std::move(latest), settings_.grace_ms);
+  if (change.has_ended || change.jump_ms != 0) schedule_.request_round();
+  if (change.jump_ms == 0) return;
+  const std::int64_t to_ms = grace_.now_ms();
+  for (CleanerJob* const job : jobs_) job->clock_jumped(to_ms - change.jump_ms, to_ms);
 }
 
 }  // namespace braid::storage

@@ -1,12 +1,9 @@
 #pragma once
 
 #include <array>
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <optional>
-#include <set>
 #include <vector>
 
 #include "protocol/base/clock.h"
@@ -53,12 +50,11 @@ class Cleaner {
   Result<void> tick();
   /// On the lane.
   std::shared_ptr<const CleanerStatus> status() const { return status_; }
-  /// Any thread. Also true until the first tick has found out.
-  bool is_in_grace_period() const { return is_in_grace_period_; }
+  /// Whether the hold after an upgrade is in force. Any thread. Also true until the first tick has found out.
+  bool is_holding() const { return grace_.is_holding(); }
 
  private:
   std::int64_t uptime_ms() const;
-  std::int64_t now_ms() const;
   CleanerSchedule::Traffic traffic();
   bool has_work() const;
   /// Returns whether they are short, which it also logs.
@@ -68,15 +64,11 @@ class Cleaner {
   Result<void> run_round(const CleanerSchedule::Observation& seen, const CleanerSchedule::Checks& checks);
   Result<void> run_step();
   Result<void> publish_status();
-  Result<void> announce_grace_period(const Survey& survey);
-  void advance_grace_period(std::int64_t elapsed_ms);
-  void save_state();
+  void follow_clock(AgeClock latest);
 
-  FileSystem& files_;
   CleanerHost& host_;
   const protocol::Clock& clock_;
   const protocol::Instant started_;
-  const std::int64_t started_ms_;
 
   // Owned by the cleaner's thread. Times are uptime.
   StoreAccess access_;
@@ -93,17 +85,13 @@ class Cleaner {
                                          &punching_,  &planning_,   &relocation_};
   std::size_t turn_ = 0;  // the job that had the last step
   RepeatedWarning inode_warning_{kReclaimingPauseMs};
-  ArrivalTimes arrivals_;
-  GracePeriod grace_;
-  std::atomic<bool> is_in_grace_period_{true};
-  std::optional<std::set<TopicId>> initial_topics_;  // until the first tick has loaded grace_
+  GracePeriod grace_{access_, clock_};
+  ArrivalTimes arrivals_{grace_.ages().stamp().milliseconds};
   CleanerSettings settings_;
   std::vector<SharedFile> shared_files_;
   SpaceReport space_;
   std::int64_t tick_at_ms_ = 0;
-  std::int64_t saved_at_ms_ = 0;
   std::int64_t idle_bytes_ = 0;  // appended when the last wait began
-  bool grace_announced_ = false;
 
   // Owned by the lane.
   std::shared_ptr<const CleanerStatus> status_ = std::make_shared<CleanerStatus>();

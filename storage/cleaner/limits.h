@@ -131,10 +131,5 @@ inline constexpr std::int64_t kUnknownSegmentMs = std::int64_t{7} * 24 * 60 * 60
 inline constexpr std::int64_t kClockSkewMs = 10'000;
 /// Arrival times per partition, at 16 bytes each. Over a history of a week, records seem at most a fifth too young.
 inline constexpr std::size_t kArrivalMarksMax = 128;
-/// A wall clock that is this far ahead of the last run at startup is not trusted at once.
-inline constexpr std::int64_t kClockJumpMs = std::int64_t{24} * 60 * 60 * 1000;
-/// How often the time of the last run is saved.
-inline constexpr std::int64_t kCleanerStateIntervalMs = std::int64_t{10} * 60 * 1000;
-inline constexpr std::uint64_t kCleanerStateBytesMax = std::uint64_t{64} << 20;
 
 }  // namespace braid::storage

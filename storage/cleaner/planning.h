@@ -25,6 +25,10 @@ class PlanningJob final : public CleanerJob {
 
   std::string_view activity() const override { return "relocation"; }
   Result<void> run_round(const CleanerRound& round) override;
+  void clock_jumped(std::int64_t /*from_ms*/, std::int64_t /*to_ms*/) override {
+    plan_.memory.space_verdicts.clear();
+    plan_.memory.erasure_verdicts.clear();
+  }
 
   /// These describe the latest round; see CleanerStatus.
   const Plan& plan() const { return plan_; }

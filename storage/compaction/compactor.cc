@@ -139,15 +139,14 @@ bool Compactor::has_horizon(const RecordBatch& batch) const {
 }
 
 bool Compactor::has_expired(const RecordBatch& batch) const {
-  return has_horizon(batch) && batch.base_timestamp() <= options_.now_ms &&
+  return has_horizon(batch) && horizon_due_ms_(batch.base_timestamp()) <= options_.now_ms &&
          batch.next_offset() <= options_.constraints.replicated_end.value;
 }
 
 void Compactor::schedule_removal(const RecordBatch& batch) {
   std::int64_t due_ms = options_.delete_horizon_ms;
-  if (has_horizon(batch))
-    due_ms = batch.base_timestamp() > options_.now_ms ? batch.base_timestamp() : options_.now_ms + kReplicaRetryMs;
-  const bool is_overdue = has_horizon(batch) && batch.base_timestamp() <= options_.now_ms;
+  const bool is_overdue = has_horizon(batch) && horizon_due_ms_(batch.base_timestamp()) <= options_.now_ms;
+  if (has_horizon(batch)) due_ms = is_overdue ? options_.now_ms + kReplicaRetryMs : batch.base_timestamp();
   if (is_overdue && batch.next_offset() <= options_.constraints.pending_end.value) {
     const std::int64_t waited_ms =
         options_.now_ms - std::max(batch.base_timestamp(), options_.now_ms - kReplicaRetryMs);

@@ -2,8 +2,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <set>
+#include <utility>
 
 #include "protocol/base/bytes.h"
 #include "protocol/base/result.h"
@@ -45,7 +47,10 @@ class Compactor {
   Offset scanned_end() const { return scanned_end_; }
 
   /// Replaces Options::now_ms and Options::delete_horizon_ms, so that a slow pass does not shorten a tombstone's life.
-  void set_time(std::int64_t now_ms, std::int64_t delete_horizon_ms) {
+  /// `horizon_due_ms` says when a stored horizon is reached, which differs from it after a jump of the clock.
+  void set_time(std::int64_t now_ms, std::int64_t delete_horizon_ms,
+                std::function<std::int64_t(std::int64_t)> horizon_due_ms) {
+    horizon_due_ms_ = std::move(horizon_due_ms);
     options_.now_ms = now_ms;
     options_.delete_horizon_ms = delete_horizon_ms;
   }
@@ -94,6 +99,7 @@ class Compactor {
   bool has_skipped_ = false;
   std::optional<Offset> held_tombstone_;
   std::optional<std::int64_t> next_horizon_ms_;
+  std::function<std::int64_t(std::int64_t)> horizon_due_ms_ = std::identity();
   std::int64_t oversized_batches_ = 0;
   protocol::Decompressor decompressor_;
   protocol::Compressor compressor_;

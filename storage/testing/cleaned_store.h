@@ -59,6 +59,7 @@ class CleanedStore final : public CleanerHost, public protocol::Clock {
     options.partition.may_lose_segments = [](const PartitionSpec& spec) { return spec.topic != kRelocationTopicId; };
     TRY(inner_, open_store(files_, options, findings));
     TRY(store, RelocatingStore::open(space_of(inner_, files_), *this, &findings));
+    ages_ = load_age_clock(files_, *this);
     cleaner = std::make_unique<Cleaner>(*store, *this, *this);
     return protocol::ok();
   }
@@ -203,6 +204,10 @@ class CleanedStore final : public CleanerHost, public protocol::Clock {
     (severity == Severity::kInfo ? notices : messages) += message + "\n";
   }
   CleanerSettings settings() override { return cleaner_settings; }
+  AgeClock& ages() override {
+    ages_.advance(wall_now(), now());
+    return ages_;
+  }
   std::optional<Cleanable> cleanable(const PartitionKey& key) override {
     const auto policy = policies.find(key.topic);
     if (policy == policies.end()) return std::nullopt;
@@ -226,6 +231,7 @@ class CleanedStore final : public CleanerHost, public protocol::Clock {
   FileSystem& files_;
   const Layout layout_;
   OpenedStore inner_;
+  AgeClock ages_;
   protocol::Compressor compressor_;
   protocol::Decompressor decompressor_;
 

@@ -29,13 +29,19 @@ class SimulatedSegments {
       Segments& segments = segments_[partition.number];
       std::erase_if(segments, [&](const RelocatedSegment& each) { return each.info.end.value <= partition.start; });
       append(segments, partition, partition.boundary, budget_.for_relocation(partition.policy));
-      survey.push_back({.id = PartitionId{partition.number}, .configured = partition.policy});
-      if (segments.empty()) continue;
-      Span& first = survey.back().spans.emplace_back(span_of(segments.front().info, Span::Place::kRelocated));
-      first.dead_bytes = partition.bytes_of(first.begin.value, std::max(first.begin.value, partition.start));
+      survey.push_back(survey_of(partition));
     }
     for (const SegmentDeadlines::Deadline& due : deadlines_.update(survey, now_ms, budget_.check_interval_ms))
       if (shrinks && due.at_ms <= now_ms) shrink(log_.partitions[due.partition], due.span, now_ms);
+  }
+  /// The partition with its first segment only.
+  SurveyedPartition survey_of(const Partition& partition) {
+    SurveyedPartition surveyed{
+        .id = PartitionId{partition.number}, .configured = partition.policy, .policy = partition.policy};
+    if (of(partition).empty()) return surveyed;
+    Span& first = surveyed.spans.emplace_back(span_of(of(partition).front().info, Span::Place::kRelocated));
+    first.dead_bytes = partition.bytes_of(first.begin.value, std::max(first.begin.value, partition.start));
+    return surveyed;
   }
   void crash() { deadlines_ = {}; }
 

@@ -35,7 +35,7 @@ void reject_unverified(ProduceBatch& batch, ErrorCode error, std::int16_t versio
 
 void expect_retry(PartitionRegistry& registry, Partition& partition, const ProduceBatch& batch) {
   partition.producers().expect_retry(*ProducerBatch::of(protocol::RecordBatch(batch.records)),
-                                     registry.lane().age_now());
+                                     registry.lane().ages().stamp());
 }
 
 }  // namespace

@@ -73,11 +73,11 @@ boost::asio::awaitable<void> list_transactions(Node& node,
   TransactionFilters filters;
   const auto prepare = [&] { filters = prepare_filters(message); };
   co_await node.workers.finish(node.lane.loop(), prepare);
-  const std::int64_t now_ms = node.lane.age_now().milliseconds;
+  const storage::AgeClock& ages = node.lane.ages();
   const auto is_selected = [&](std::string_view id, const TransactionMetadata& metadata) {
     return (message.state_filters.empty() || std::ranges::binary_search(filters.known_states, metadata.state_name())) &&
            (filters.producers.empty() || std::ranges::binary_search(filters.producers, metadata.producer.id)) &&
-           (message.duration_filter < 0 || metadata.started_at_ms < now_ms - message.duration_filter) &&
+           (message.duration_filter < 0 || ages.is_older(metadata.started_at_ms, message.duration_filter)) &&
            request->client.permissions.allows(AclOperation::kDescribe, transactional_id_resource(id));
   };
   std::vector<ListedTransaction> listed;

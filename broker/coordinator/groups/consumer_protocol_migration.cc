@@ -70,7 +70,7 @@ void ConsumerProtocol::downgrade_if_classic(const ConsumerGroup& group, std::int
     member.assignment = encode_assignment(group_by_topic(from.current.assigned), *from.profile.classic, environment_);
     rebalancer_.restart_session(member, time);
   }
-  classic.resume_generation(generation, time.wall);
+  classic.resume_generation(generation, time.retention_start());
   const bool is_stable = state_of(group) == GroupState::kStable;
   GroupRecord record = classic.record(!is_stable);
   if (record.size_bytes() > settings_.decision_bytes_max) return;

@@ -38,7 +38,7 @@ class GroupCoordinator final : private TopicFollower {
   const MetadataEnvironment& environment() const { return environment_; }
   /// The deadline of a request that arrives now.
   protocol::Instant deadline() const { return lane_.clock().now() + commit_timeout_; }
-  GroupTime time() const { return {lane_.clock().now(), lane_.age_now(), lane_.clock().wall_now()}; }
+  GroupTime time() const { return {lane_.clock().now(), lane_.steady_now(), &lane_.ages()}; }
 
   // Shortcuts to the runtime, which states the contracts.
   boost::asio::awaitable<Access> access(std::string_view group_id, protocol::Instant until) {

@@ -69,7 +69,7 @@ class GroupLog final : public CoordinatorLog {
   std::optional<protocol::Instant> next_due() const override { return machine_.next_due(); }
   void tick() override;
 
-  GroupTime time() const { return {lane().clock().now(), lane().age_now(), lane().clock().wall_now()}; }
+  GroupTime time() const { return {lane().clock().now(), lane().steady_now(), &lane().ages()}; }
   void forget_removed_topics();
 
   GroupMachine machine_;

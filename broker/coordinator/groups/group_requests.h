@@ -15,6 +15,7 @@
 #include "protocol/base/clock.h"
 #include "protocol/base/strong_int.h"
 #include "protocol/messages/error_code.h"
+#include "storage/clock/age_clock.h"
 
 /// What groups are asked and what they answer, without the versions of the wire. Questions are views of a request that
 /// lives for the call; answers own what they say.
@@ -23,11 +24,14 @@ namespace braid::broker {
 /// One moment on both clocks: timers run by the first, records tell the second.
 struct GroupTime {
   protocol::Instant now;
-  protocol::WallTime wall;              // of the AgeClock
-  protocol::WallTime system_wall = {};  // ahead of it if the broker started with a slow clock
+  protocol::WallTime wall;                  // see LaneServices::steady_now()
+  const storage::AgeClock* ages = nullptr;  // null stands for a clock at `wall` that has never jumped
 
-  /// The time from which a retention counts. A later run or another broker must not take it for long ago.
-  protocol::WallTime retention_start() const { return {std::max(wall.milliseconds, system_wall.milliseconds)}; }
+  /// The time from which a retention counts.
+  protocol::WallTime retention_start() const { return ages != nullptr ? ages->stamp() : wall; }
+  bool has_reached_age(std::int64_t start_ms, std::int64_t age_ms) const {
+    return ages != nullptr ? ages->due_ms(start_ms, age_ms) <= ages->now_ms() : wall.milliseconds - start_ms >= age_ms;
+  }
 };
 
 /// An answer that is still to be given; the caller's number for it.

@@ -155,10 +155,12 @@ void OffsetStore::age_if_promoted(const OffsetKey& key, const CommittedOffset& c
 }
 
 bool OffsetStore::has_expired(const CommittedOffset& committed, const OffsetExpiry& expiry, GroupTime time) const {
-  if (committed.expire_timestamp >= 0) return time.wall.milliseconds >= committed.expire_timestamp;
-  const std::int64_t since =
-      expiry.empty_since >= 0 ? std::max(expiry.empty_since, committed.commit_timestamp) : committed.commit_timestamp;
-  return time.wall.milliseconds - since >= settings_.offsets_retention_ms;
+  if (committed.expire_timestamp >= 0) {
+    const std::int64_t start_ms = std::clamp<std::int64_t>(committed.commit_timestamp, 0, committed.expire_timestamp);
+    return time.has_reached_age(start_ms, committed.expire_timestamp - start_ms);
+  }
+  return time.has_reached_age(committed.commit_timestamp, settings_.offsets_retention_ms) &&
+         (expiry.empty_since < 0 || time.has_reached_age(expiry.empty_since, settings_.offsets_retention_ms));
 }
 
 ErrorCode OffsetStore::check_fetch(std::string_view group_id, std::optional<std::string_view> member_id,

@@ -62,10 +62,11 @@ void HangingTransactions::leadership_gained(Partition& partition) {
 
 /// A coordinator can lose its state while the partitions of its transactions stay online.
 void HangingTransactions::watch_idle() {
-  const std::int64_t before_ms = lane_.age_now().milliseconds - kHangingScanInterval.count();
+  const storage::AgeClock& ages = lane_.ages();
   for (Partition* const partition : registry_.partitions()) {
     const auto written_at = partition->producers().transaction_counts().oldest_open_written_at;
-    if (written_at && written_at->milliseconds < before_ms) leadership_gained(*partition);
+    if (written_at && ages.is_older(written_at->milliseconds, kHangingScanInterval.count()))
+      leadership_gained(*partition);
   }
 }
 

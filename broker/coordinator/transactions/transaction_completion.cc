@@ -132,7 +132,7 @@ void TransactionLog::finish(std::string_view id, TransactionMetadata prepared) {
   // Waiters resume after this job. Waking them before the writer lets the next transaction share this record's fsync.
   const auto [first, end] = completion_waiters_.equal_range(id);
   for (auto waiter = first; waiter != end; ++waiter) waiter->second->cancel();
-  write(id, complete_transaction(std::move(prepared), lane().age_now().milliseconds));
+  write(id, complete_transaction(std::move(prepared), lane().ages().stamp().milliseconds));
 }
 
 asio::awaitable<void> TransactionLog::completion(std::string_view id, std::chrono::milliseconds timeout) {

@@ -95,7 +95,7 @@ asio::awaitable<TransactionCoordinator::Outcome> TransactionCoordinator::decide(
       co_await access.log->completion(id, completion_wait_);  // much shorter than a client's backoff
       continue;
     }
-    input.now_ms = lane_.age_now().milliseconds;
+    input.now_ms = lane_.ages().stamp().milliseconds;
     TransactionDecision decision = rule(input);
     if (decision.needs_id) {
       const auto unused = co_await producer_ids_.next();

@@ -14,6 +14,18 @@ namespace braid::broker {
 
 using protocol::ErrorCode;
 
+namespace {
+
+/// The deadline is on the monotonic clock, so that no later change of the wall clock moves it.
+protocol::Instant transaction_deadline(const TransactionMetadata& ongoing, const storage::AgeClock& ages) {
+  const std::int64_t timeout_ms = std::max<std::int64_t>(ongoing.timeout_ms, 0);
+  const std::int64_t due_ms =
+      std::clamp(ages.due_ms(ongoing.started_at_ms, timeout_ms), ages.now_ms(), ages.now_ms() + timeout_ms);
+  return ages.instant() + std::chrono::milliseconds(due_ms - ages.now_ms());
+}
+
+}  // namespace
+
 TransactionLog::TransactionLog(CoordinatorContext& context, Partition& stored_in, TransactionContext& shared)
     : CoordinatorLog(context, stored_in),
       shared_(shared),
@@ -79,6 +91,10 @@ protocol::Result<void> TransactionLog::replay(const ReplayedRecord& record) {
     return protocol::ok();
   }
   next.last_epoch = entry.metadata.last_epoch;
+  const bool continues =
+      entry.metadata.state == TransactionState::kOngoing && entry.metadata.started_at_ms == next.started_at_ms;
+  if (next.state == TransactionState::kOngoing && !continues)
+    entry.times_out_at = transaction_deadline(next, lane().ages());
   entry.metadata = std::move(next);
   ++state_counts_.at(static_cast<std::size_t>(entry.metadata.state));
   if (entry.metadata.state == TransactionState::kOngoing) ongoing_.insert(entry.id);
@@ -101,10 +117,12 @@ std::int64_t TransactionLog::slack_bytes() const {
 }
 
 void TransactionLog::loaded() {
-  const std::int64_t now_ms = lane().age_now().milliseconds;
+  const storage::AgeClock& ages = lane().ages();
+  const std::int64_t now_ms = ages.stamp().milliseconds;
   for (auto& [id, entry] : entries_) {
     TransactionMetadata& metadata = entry.metadata;
-    // A previous coordinator whose clock was ahead must not keep a transaction open.
+    // A previous coordinator whose clock was ahead must not keep an id, or hide a long transaction.
+    if (ages.due_ms(metadata.updated_at_ms, 0) > now_ms) metadata.updated_at_ms = now_ms;
     metadata.started_at_ms = std::min(metadata.started_at_ms, now_ms);
     if (metadata.version == TransactionVersion::kV2 && (metadata.is_prepared() || metadata.is_complete()))
       metadata.last_epoch = static_cast<std::int16_t>(metadata.producer.epoch - 1);
@@ -124,11 +142,11 @@ void TransactionLog::tick() {
 }
 
 bool TransactionLog::abort_timed_out() {
-  const std::int64_t now_ms = lane().age_now().milliseconds;
+  const std::int64_t now_ms = lane().ages().stamp().milliseconds;
+  const protocol::Instant now = lane().clock().now();
   std::vector<std::string_view> due;
   for (const std::string_view id : ongoing_) {
-    const TransactionMetadata& metadata = *find(id);
-    if (metadata.started_at_ms < now_ms - metadata.timeout_ms) due.push_back(id);
+    if (entries_.find(id)->second.times_out_at < now) due.push_back(id);
     if (due.size() == kTransactionsPerTickMax) break;
   }
   for (const std::string_view id : due) {
@@ -145,10 +163,11 @@ bool TransactionLog::abort_timed_out() {
 }
 
 bool TransactionLog::expire_ids() {
-  const std::int64_t before_ms = lane().age_now().milliseconds - shared_.id_expiration_ms;
+  const storage::AgeClock& ages = lane().ages();
   std::vector<CoordinatorRecord> tombstones;
   for (const auto& [id, entry] : entries_) {
-    if (!entry.metadata.is_active() && entry.metadata.updated_at_ms <= before_ms)
+    if (!entry.metadata.is_active() &&
+        ages.due_ms(entry.metadata.updated_at_ms, shared_.id_expiration_ms) <= ages.now_ms())
       tombstones.push_back(transaction_record(id, nullptr));
     if (tombstones.size() == kTransactionsPerTickMax) break;
   }

@@ -56,6 +56,7 @@ class TransactionLog final : public CoordinatorLog {
   struct Entry : LiveRecord {
     std::string_view id;  // its key in entries()
     TransactionMetadata metadata;
+    protocol::Instant times_out_at;  // while it is ongoing
   };
   using Entries = std::map<std::string, Entry, std::less<>>;
   using StateCounts = std::array<std::int64_t, kTransactionStateNames.size()>;

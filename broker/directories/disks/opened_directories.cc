@@ -8,7 +8,7 @@
 #include "broker/logging/log.h"
 #include "broker/metadata/metadata_topic.h"
 #include "broker/runtime/random_uuid.h"
-#include "storage/cleaner/retention/grace_period.h"
+#include "storage/clock/cleaner_state.h"
 #include "storage/env/paced_file_system.h"
 #include "storage/env/reporting_file_system.h"
 #include "storage/errors.h"
@@ -122,7 +122,8 @@ Outcome<std::unique_ptr<DataDirectory>> open_data_directory(Volumes& volumes, co
   data->layout = *std::move(opened);
   // A new cluster member has topics by the time its cleaner starts, which would take the missing file for an upgrade.
   if (data->layout.store().partitions().empty()) {
-    if (const auto saved = storage::GracePeriod{}.save(*data->files, options.now.milliseconds); saved.has_error())
+    if (const auto saved = storage::CleanerState{.clock = {options.now.milliseconds}}.save(*data->files);
+        saved.has_error())
       return Failure{
           explain_failed_opening(saved.error(), "cannot write cleaner-state: " + saved.error().message(), shard)};
   }

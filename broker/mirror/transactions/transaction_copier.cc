@@ -238,7 +238,7 @@ asio::awaitable<void> TransactionCopier::copy_some(std::int32_t broker, std::spa
 
 void TransactionCopier::write(TransactionLog& log, std::span<const SourceTransaction* const> transactions,
                               Round& round) const {
-  const std::int64_t now_ms = context_.registry.lane().age_now().milliseconds;
+  const std::int64_t now_ms = context_.registry.lane().ages().stamp().milliseconds;
   std::vector<CoordinatorRecord> records;
   for (const SourceTransaction* const theirs : transactions) {
     const CopyDecision decision =

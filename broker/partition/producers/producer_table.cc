@@ -236,24 +236,25 @@ void ProducerTable::forget_log_positions() {
     if (undo.before) forget_in(*undo.before);
 }
 
-void ProducerTable::expire(WallTime before) {
+void ProducerTable::expire(const storage::AgeClock& ages, std::int64_t expiration_ms) {
   if (known_ == nullptr) return;
   const auto& by_age = known_->by_age;
   for (auto next = by_age.begin(); next != by_age.end();) {
     const ProducerId id = *next++;
     if (is_scheduler_producer(id.value)) continue;
-    if (find(id)->written_at_ms >= before.milliseconds) break;
+    if (!ages.is_older(find(id)->written_at_ms, expiration_ms)) break;
     known_->forget(id);
   }
   release_if_empty();
 }
 
-bool ProducerTable::prune(WallTime before, Offset offset) {
+bool ProducerTable::prune(const storage::AgeClock& ages, std::int64_t expiration_ms, Offset offset) {
   if (known_ == nullptr) return false;
   const std::size_t count = size() + known_->aborted.size();
-  std::erase_if(known_->retries, [&](const auto& retry) { return retry.second.refused_at_ms < before.milliseconds; });
+  std::erase_if(known_->retries,
+                [&](const auto& retry) { return ages.is_older(retry.second.refused_at_ms, expiration_ms); });
   known_->aborted.remove_below(offset);
-  expire(before);
+  expire(ages, expiration_ms);
   if (known_ == nullptr) return true;
   if (size() < known_->producers.bucket_count() / 4) known_->producers.rehash(0);
   return size() + known_->aborted.size() < count;

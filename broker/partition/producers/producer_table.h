@@ -11,6 +11,7 @@
 #include "protocol/base/result.h"
 #include "protocol/messages/entity.h"
 #include "protocol/records/record_batch.h"
+#include "storage/clock/age_clock.h"
 #include "storage/offsets/aborted_transaction.h"
 #include "storage/types.h"
 
@@ -83,10 +84,10 @@ class ProducerTable {
   /// All batches are durable in another store, where the positions of the old one mean nothing.
   void forget_log_positions();
 
-  /// Forgets who has not written since `before` and has no open transaction.
-  void expire(protocol::WallTime before);
+  /// Forgets the producers that have not written for more than `expiration_ms` and have no open transaction.
+  void expire(const storage::AgeClock& ages, std::int64_t expiration_ms);
   /// Also forgets the aborted transactions that end below `offset`. Returns whether the table has shrunk.
-  bool prune(protocol::WallTime before, storage::Offset offset);
+  bool prune(const storage::AgeClock& ages, std::int64_t expiration_ms, storage::Offset offset);
   void clear();
 
   // -- reading

@@ -73,7 +73,7 @@ TEST(ProducerTable, GoesOnWithZeroAfterTheLargestSequence) {
 TEST(ProducerTable, TakesAnySequenceFromAProducerThatItDoesNotKnow) {
   Stored to;
   EXPECT_EQ(to.send(batch_of(1, 7, 1)), "stored at 0");
-  to.table.expire({kNow.milliseconds + 1});
+  to.table.expire(storage::AgeClock(protocol::WallTime{kNow.milliseconds + 1}), 0);
   EXPECT_EQ(to.send(batch_of(1, 100, 1)), "stored at 1");
 }
 
@@ -130,9 +130,9 @@ TEST(ProducerTable, ExpiresWhoWasSilentSinceATime) {
   to.send(batch_of(1, 0, 1), {1000});
   to.send(batch_of(2, 0, 1), {2000});
   to.send(batch_of(1, 1, 1), {3000});
-  to.table.expire({2000});
+  to.table.expire(storage::AgeClock(protocol::WallTime{2000}), 0);
   EXPECT_EQ(to.table.size(), 2U);
-  to.table.expire({2001});
+  to.table.expire(storage::AgeClock(protocol::WallTime{2001}), 0);
   ASSERT_EQ(to.table.size(), 1U);
   EXPECT_EQ(to.table.list().front().producer, ProducerId{1});
 }
@@ -162,7 +162,7 @@ TEST(ProducerTable, KnowsTheSameAfterItsBytes) {
   EXPECT_EQ(again.send(batch_of(1, 1, 1)), "gap");
   EXPECT_EQ(again.send(batch_of(2, kSequenceMax, 5, 7)), "again 7");
   EXPECT_EQ(again.send(batch_of(2, 4, 1, 7)), "stored at 12");
-  again.table.expire({1500});
+  again.table.expire(storage::AgeClock(protocol::WallTime{1500}), 0);
   EXPECT_EQ(again.table.size(), 1U) << "when they wrote is kept, too";
 }
 

@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "broker/tiering/manifest/manifest_tree.h"
+#include "storage/cleaner/survey/retention_step.h"
+#include "storage/clock/age_clock.h"
 
 namespace braid::broker {
 
@@ -12,10 +14,17 @@ namespace braid::broker {
 struct RetentionLimits {
   std::int64_t ms = -1;
   std::int64_t bytes = -1;
+  storage::RetentionStep step = {};
 
-  /// Whether the oldest object of a log with `log_bytes` in all is deleted.
-  bool expires(std::int64_t object_bytes, std::int64_t age_from_ms, std::int64_t log_bytes, std::int64_t now_ms) const {
-    return (ms >= 0 && age_from_ms < now_ms - ms) || (bytes >= 0 && log_bytes - object_bytes >= bytes);
+  /// Whether the oldest object is a step beyond a limit. Only then are the expired objects deleted.
+  bool is_step_due(const RemoteTotals& totals, std::int64_t log_bytes, const storage::AgeClock& ages) const {
+    return (ms >= 0 && ages.due_ms(totals.oldest_age_from_ms, ms) < ages.now_ms() - step.ms) ||
+           (bytes >= 0 && log_bytes - totals.oldest_bytes - step.bytes >= bytes);
+  }
+  /// Whether the oldest object of a log with `log_bytes` in all has expired.
+  bool expires(std::int64_t object_bytes, std::int64_t age_from_ms, std::int64_t log_bytes,
+               const storage::AgeClock& ages) const {
+    return (ms >= 0 && ages.is_older(age_from_ms, ms)) || (bytes >= 0 && log_bytes - object_bytes >= bytes);
   }
 };
 
@@ -30,8 +39,8 @@ class ManifestBuilder {
   void add(const ManifestEntry& object, std::vector<SpanningTransaction> spanning);
   /// Raises the start to an offset that is not above the end.
   ObjectResult<> raise_start(storage::Offset start);
-  /// Raises the start over the objects that have expired. `local_bytes` follow the last object.
-  ObjectResult<> expire(const RetentionLimits& limits, std::int64_t local_bytes, std::int64_t now_ms);
+  /// Raises the start over the objects that have expired, if a step is due. `local_bytes` follow the last object.
+  ObjectResult<> expire(const RetentionLimits& limits, std::int64_t local_bytes, const storage::AgeClock& ages);
   /// Stores the new pages, and then the manifest.
   ObjectResult<> store();
 

@@ -61,7 +61,7 @@ ObjectResult<> add_uploaded_objects(UploadAttempt& attempt, const UpdatePlan& pl
         attempt.store(upload_object, next, next == manifest.end ? manifest.spanning : none);
     if (stored.has_error() && count > 0) break;
     if (stored.has_error()) return stored.error();
-    const ManifestEntry entry = entry_of_object(stored->summary, manifest.upload, plan.latest_ms);
+    const ManifestEntry entry = entry_of_object(stored->summary, manifest.upload, plan.ages.stamp().milliseconds);
     protocol::check(entry.begin == next, "the objects of an upload are contiguous");
     protocol::check(entry.begin < entry.end && entry.end <= plan.end, "an object ends within the planned range");
     builder.add(entry, std::move(stored->open));
@@ -167,7 +167,7 @@ ObjectResult<storage::Offset> run_expiry(const BucketPlace& place, const UpdateP
   TRY(Manifest previous, previous_manifest(place, plan));
   ManifestBuilder builder(place.store, place.folder, std::move(previous), plan.before.manifest);
   TRY_DO(builder.raise_start(plan.before.start));
-  TRY_DO(builder.expire(plan.retention, plan.backlog_bytes_min, plan.now_ms));
+  TRY_DO(builder.expire(plan.retention, plan.backlog_bytes_min, plan.ages));
   return builder.manifest().start;
 }
 
@@ -187,7 +187,7 @@ ObjectResult<UpdateResult> run_update(const BucketPlace& place, const UpdatePlan
   ObjectResult<> done = add_uploaded_objects(attempt, plan, builder, upload_object, has_time, update);
   if (done.has_value() && !skips_records && !has_gap(before)) {
     const std::int64_t local_bytes = std::max<std::int64_t>(plan.backlog_bytes_min - update.uploaded_bytes, 0);
-    done = builder.expire(plan.retention, local_bytes, plan.now_ms);
+    done = builder.expire(plan.retention, local_bytes, plan.ages);
   }
   protocol::check(builder.manifest().start >= before.start, "a manifest does not bring back deleted records");
   protocol::check(builder.manifest().end >= before.end, "a manifest reaches the committed remote end");

@@ -134,7 +134,8 @@ ObjectResult<UpdateResult> run_repair(const BucketPlace& place, const UpdatePlan
     if (stored.has_error()) return attempt.abandon(stored.error());
     open = std::move(stored->open);
     ++update.uploaded_objects;
-    update.uploaded_bytes += objects.emplace_back(entry_of_object(stored->summary, upload, plan.latest_ms)).bytes;
+    update.uploaded_bytes +=
+        objects.emplace_back(entry_of_object(stored->summary, upload, plan.ages.stamp().milliseconds)).bytes;
   }
   std::ranges::sort(objects, {}, &ManifestEntry::begin);
   const Manifest head{.upload = upload, .start = before.start, .end = before.end, .spanning = before.spanning};

@@ -84,7 +84,7 @@ bool TieringMachine::has_expired_objects(const TieringFacts& facts) const {
   if (remote.manifest.empty() || remote.totals.objects == 0) return false;
   if (!remote.has_records() || has_gap(remote) || facts.local_start > remote.end) return false;
   const std::int64_t log_bytes = remote.totals.bytes + backlog_.bytes_min(facts.appended_bytes);
-  return facts.retention.expires(remote.totals.oldest_bytes, remote.totals.oldest_age_from_ms, log_bytes, facts.now_ms);
+  return facts.retention.is_step_due(remote.totals, log_bytes, facts.ages);
 }
 
 void TieringMachine::begin(Task task) {
@@ -101,10 +101,9 @@ UpdatePlan TieringMachine::plan_for(const TieringFacts& facts) const {
           .object_bytes = std::clamp(facts.settings.upload_bytes, kUploadObjectBytesMin, kUploadObjectBytesMax),
           .retention = facts.retention,
           .backlog_bytes_min = backlog_.bytes_min(facts.appended_bytes),
-          .now_ms = facts.now_ms,
+          .ages = facts.ages,
           .looks_first = !has_looked_,
-          .manifest = is_cached ? manifest_ : nullptr,
-          .latest_ms = std::max(facts.now_ms, facts.latest_ms)};
+          .manifest = is_cached ? manifest_ : nullptr};
 }
 
 UpdatePlan TieringMachine::begin_update(const TieringFacts& facts) {

@@ -25,11 +25,11 @@ struct TieringFacts {
   storage::Offset end;
   std::int64_t appended_bytes = 0;
   bool disk_is_nearly_full = false;
-  std::int64_t now_ms = 0;
+  std::int64_t now_ms = 0;            // monotonic
   bool disk_is_full = false;          // it refuses records
   storage::Offset expiring_end = {};  // local retention waits to delete the records below it
   storage::Offset approved_end = {};  // and may do so below this one
-  std::int64_t latest_ms = 0;         // see TieringContext::latest_ms()
+  storage::AgeClock ages = {};
 
   /// Where the next upload begins.
   storage::Offset upload_begin() const { return std::max(remote.end, local_start); }
@@ -43,11 +43,10 @@ struct UpdatePlan {
   std::int64_t object_bytes = 0;
   RetentionLimits retention = {};
   std::int64_t backlog_bytes_min = 0;  // from `begin` on
-  std::int64_t now_ms = 0;
+  storage::AgeClock ages = {};
   bool looks_first = false;            // for another cluster's manifests
   ManifestPointer manifest = {};       // that of `before`, if it is in memory
   std::optional<OffsetGap> lost = {};  // set for a repair, whose range is what the local log has of the remote one
-  std::int64_t latest_ms = 0;          // the age of a new object counts from here, unless its records are older
 };
 
 /// Reads back the objects that overlap [begin, end).

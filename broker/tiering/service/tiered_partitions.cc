@@ -34,7 +34,16 @@ std::vector<storage::Span> local_spans_of(const Partition& partition) {
 }
 
 TieringMachine::Task observe_partition(TieredPartition& tiered, const TieringFacts& facts) {
-  return tiered.machine.observe(facts, [&tiered] { return local_spans_of(*tiered.partition); });
+  return tiered.machine.observe(facts, [&] {
+    // The machine measures how long records have waited on the monotonic clock.
+    std::vector<storage::Span> spans = local_spans_of(*tiered.partition);
+    for (storage::Span& span : spans) {
+      if (span.timestamp_max < 0) continue;
+      const std::int64_t age_ms = std::max<std::int64_t>(facts.ages.now_ms() - span.timestamp_max, 0);
+      span.timestamp_max = std::max<std::int64_t>(facts.now_ms - age_ms, 0);
+    }
+    return spans;
+  });
 }
 
 /// After this wait an upload is due, however few bytes there are.
@@ -186,14 +195,12 @@ void TieredPartitions::sample_disks() {
   for (const Directory& directory : context_.directories.all()) {
     const LogCleaner* const cleaner = directory.cleaner();
     if (cleaner == nullptr) continue;
-    // The cleaner knows whether the clock has jumped since the last run, once it has had its first round.
     const auto status = cleaner->status();
-    disks_[directory.entry().store->index()] = {
-        .is_nearly_full = cleaner->disk_is_nearly_full(),
-        .holds_retention = status->counters.rounds == 0 || status->grace_left_ms > 0,
-        .is_full = directory.is_in_state(DiskState::kFull),
-        .approvals = cleaner->approvals(),
-        .grace_left_ms = status->grace_left_ms};
+    disks_[directory.entry().store->index()] = {.is_nearly_full = cleaner->disk_is_nearly_full(),
+                                                .holds_retention = cleaner->is_holding(),
+                                                .is_full = directory.is_in_state(DiskState::kFull),
+                                                .approvals = cleaner->approvals(),
+                                                .grace_left_ms = status->grace_left_ms};
   }
 }
 
@@ -267,7 +274,8 @@ TieringFacts TieredPartitions::facts_of(const TopicImage& topic, const Partition
       .disk_is_nearly_full = disk.is_nearly_full,
       .now_ms = context_.now_ms(),
       .disk_is_full = disk.is_full,
-      .latest_ms = context_.latest_ms()};
+      .ages = context_.lane.ages()};
+  if (!disk.is_nearly_full && !disk.is_full) facts.retention.step = storage::retention_step(settings.cleaning);
   if (disk.approvals == nullptr) return facts;
   const ExpiryApprovals::Key key(topic.id, partition.place().index);
   facts.expiring_end = disk.approvals->requested_end(key);
@@ -282,10 +290,13 @@ TieredPartitions::Disk TieredPartitions::disk_of(const Partition& partition) con
 
 void TieredPartitions::announce_expiry(Topic& topic, const TopicImage& image, const Partition& partition) const {
   const std::int64_t left_ms = disk_of(partition).grace_left_ms;
+  if (left_ms <= 0 && context_.lane.ages().gap_ms() == 0 && !context_.directories.is_holding())
+    topic.has_announced_expiry = false;
   if (left_ms <= 0 || topic.has_announced_expiry) return;
   const RemotePartition& remote = remote_or_default(*image.settings, partition.place().index);
   const RetentionLimits limits{.ms = image.settings->cleaning.retention_ms};
-  if (!remote.has_records() || !limits.expires(0, remote.totals.oldest_age_from_ms, 0, context_.now_ms() + left_ms))
+  if (!remote.has_records() || limits.ms < 0 ||
+      storage::later_by(remote.totals.oldest_age_from_ms, limits.ms) >= storage::later_by(context_.wall_ms(), left_ms))
     return;
   topic.has_announced_expiry = true;
   log(LogLevel::kWarning, "tiering",

@@ -40,10 +40,6 @@ void TieringContext::configure(const Config& broker) {
   throttle.set_rate(broker.integer("remote.log.manager.copy.max.bytes.per.second"));
 }
 
-std::int64_t TieringContext::now_ms() const { return std::min(lane.age_now().milliseconds, wall_ms()); }
-
-std::int64_t TieringContext::latest_ms() const { return std::max(lane.age_now().milliseconds, wall_ms()); }
-
 // A cluster's metadata is durable before it is applied. A single broker's is applied first.
 boost::asio::awaitable<std::shared_ptr<const MetadataImage>> TieringContext::durable_image() {
   std::shared_ptr<const MetadataImage> image = metadata.image();

@@ -53,11 +53,8 @@ class TieringContext {
 
   const TieringConfig& config() const { return config_; }
   void configure(const Config& broker);
-  /// The time for ages and pauses. A forward jump of the wall clock does not move it.
-  std::int64_t now_ms() const;
-  /// The time to store as the start of an age. Unlike now_ms(), it is not behind if the wall clock was slow at startup
-  /// or has been set back since.
-  std::int64_t latest_ms() const;
+  /// The time for pauses. No jump of the wall clock moves it.
+  std::int64_t now_ms() const { return lane.steady_now().milliseconds; }
   std::int64_t wall_ms() const { return lane.clock().wall_now().milliseconds; }
   std::string cluster_id() const { return metadata.state().cluster_id(); }
 

@@ -26,6 +26,7 @@ class CompactionJob final : public CleanerJob {
   std::string_view activity() const override { return "compaction"; }
   /// A check for compaction replaces the waiting partitions with the compacted ones of the survey.
   Result<void> run_round(const CleanerRound& round) override;
+  void clock_jumped(std::int64_t /*from_ms*/, std::int64_t /*to_ms*/) override { check_.reset(); }
   void cancel();
   bool has_work() const override { return partition_ || !queue_.empty(); }
   Result<void> step(std::int64_t now_ms) override;

@@ -31,8 +31,8 @@ CompactionCheck::CompactionCheck(StoreAccess& access, const SurveyedPartition& p
       partition_(partition),
       policy_(partition.policy),
       now_ms_(now_ms),
-      tombstones_due_(partition.dirty_begin() > partition.entry.start &&
-                      partition.entry.compaction.horizon_ms.value_or(INT64_MAX) <= now_ms),
+      tombstones_due_(partition.dirty_begin() > partition.entry.start && partition.entry.compaction.horizon_ms &&
+                      partition.horizon_due_ms(*partition.entry.compaction.horizon_ms) <= now_ms),
       cleanable_end_(partition.dirty_begin()) {
   for (const Span& span : partition.spans)
     if (span.end <= cleanable_end_) clean_bytes_ += span.bytes;
@@ -62,18 +62,20 @@ std::optional<Offset> CompactionCheck::due_end() const {
 
 Result<Offset> CompactionCheck::take_spans() {
   if (policy_.compaction_lag_ms_max < INT64_MAX) {
-    TRY(const std::int64_t age_ms, load_age_ms(cleanable_end_));
-    overdue_ = age_ms >= policy_.compaction_lag_ms_max;
+    TRY(const std::int64_t oldest_ms, load_oldest_ms(cleanable_end_));
+    overdue_ = partition_.due_ms(oldest_ms, policy_.compaction_lag_ms_max) <= now_ms_;
   }
   if (!tombstones_due_ && !overdue_ && !is_dirty_enough(partition_.live_bytes() - clean_bytes_)) return cleanable_end_;
   for (const Span& span : partition_.spans) {
     if (span.end <= cleanable_end_) continue;
     // Kafka leaves the active segment alone. Records in an active file are cleanable once Kafka would have rolled it.
     if (is_in_active_file(partition_, span) && active_bytes(partition_, span) < policy_.segment_bytes) {
-      TRY(const std::int64_t age_ms, load_age_ms(cleanable_end_));
-      if (age_ms < std::min(policy_.segment_ms, policy_.compaction_lag_ms_max)) break;
+      TRY(const std::int64_t oldest_ms, load_oldest_ms(cleanable_end_));
+      if (partition_.due_ms(oldest_ms, std::min(policy_.segment_ms, policy_.compaction_lag_ms_max)) > now_ms_) break;
     }
-    if (!take(span.end, partition_.age_from_ms(span, now_ms_), span.bytes))
+    const std::int64_t from_ms = partition_.age_from_ms(span, now_ms_);
+    const bool is_all_old = from_ms <= partition_.cutoff_ms(policy_.compaction_lag_ms_min, now_ms_);
+    if (!take(span.end, is_all_old ? from_ms : INT64_MAX, span.bytes))
       return span.files > 1 ? cleanable_end_ : std::min(span.end, partition_.stable_end);  // too long to scan
   }
   return cleanable_end_;
@@ -85,8 +87,8 @@ Result<void> CompactionCheck::take_indexed() {
   std::unique_ptr<SpanIndex> index;
   TRY_DO(access_.host().on_lane([&] { index = access_.open_index(partition_, *span); }));
   if (index == nullptr) return protocol::ok();
-  const Result<Span> older =
-      index->find_older(std::max(cleanable_end_, span->begin), *scan_end_, now_ms_ - policy_.compaction_lag_ms_min);
+  const Result<Span> older = index->find_older(std::max(cleanable_end_, span->begin), *scan_end_,
+                                               partition_.cutoff_ms(policy_.compaction_lag_ms_min, now_ms_));
   // After an error, the scan reads all batches and reports the cause.
   if (older.has_value() && older->end > cleanable_end_ && older->timestamp_max >= 0)
     take(older->end, partition_.age_from_ms(*older, now_ms_), older->bytes);
@@ -95,15 +97,15 @@ Result<void> CompactionCheck::take_indexed() {
 
 bool CompactionCheck::take(Offset end, std::int64_t age_from_ms, std::int64_t bytes) {
   const std::int64_t lag_ms = policy_.compaction_lag_ms_min;
-  if (end > partition_.stable_end || (lag_ms > 0 && later_by(age_from_ms, lag_ms) > now_ms_)) return false;
+  if (end > partition_.stable_end || (lag_ms > 0 && partition_.due_ms(age_from_ms, lag_ms) > now_ms_)) return false;
   cleanable_end_ = end;
   cleanable_bytes_ += bytes;
   return true;
 }
 
 // The first batch arrived before all others, so its arrival bounds their wait whatever the order of the timestamps.
-Result<std::int64_t> CompactionCheck::load_age_ms(Offset from) {
-  std::int64_t from_ms = now_ms_;
+Result<std::int64_t> CompactionCheck::load_oldest_ms(Offset from) {
+  std::int64_t from_ms = partition_.stamp_ms(now_ms_);
   const auto judge = [&](const protocol::RecordBatch& batch) {
     const Offset end{batch.next_offset()};
     from_ms =
@@ -114,7 +116,7 @@ Result<std::int64_t> CompactionCheck::load_age_ms(Offset from) {
   for (const Span& span : partition_.spans)
     if (span.end > from && span.end <= partition_.stable_end)
       from_ms = std::min(from_ms, partition_.age_from_ms(span, now_ms_));
-  return now_ms_ - from_ms;
+  return from_ms;
 }
 
 bool CompactionCheck::is_dirty_enough(std::int64_t bytes) const {

@@ -23,8 +23,8 @@ class CompactionCheck {
   /// Takes the batches of the next span that its index shows to be old enough.
   Result<void> take_indexed();
   bool take(Offset end, std::int64_t age_from_ms, std::int64_t bytes);
-  /// The age of the oldest record at or above `from`, or 0 if there is none.
-  Result<std::int64_t> load_age_ms(Offset from);
+  /// The time from which the oldest record at or above `from` ages, or the present if there is none.
+  Result<std::int64_t> load_oldest_ms(Offset from);
   bool is_dirty_enough(std::int64_t bytes) const;
 
   StoreAccess& access_;

@@ -74,7 +74,8 @@ Result<Work> CompactionPass::step(std::int64_t now_ms) {
   }
   if (!range_) range_.emplace(access_, partition_, position_);
   access_.set_writing(partition_.entry.key);
-  compactor_.set_time(now_ms, later_by(now_ms, std::min(partition_.policy.delete_retention_ms, INT64_MAX / 2)));
+  compactor_.set_time(now_ms, partition_.new_horizon_ms(now_ms),
+                      [this](std::int64_t horizon_ms) { return partition_.horizon_due_ms(horizon_ms); });
   Work range_work = Work::kRemains;
   const auto copy_batch = [&](const protocol::RecordBatch& batch) -> Result<ScanStep> {
     TRY(range_work, copy(batch, written_bytes_max));

@@ -70,7 +70,7 @@ std::vector<LogDeadlines::Loss> LogDeadlines::take_losses(const Survey& survey) 
   std::vector<Loss> losses;
   for (std::size_t index = 0; index < survey.size(); ++index) {
     const SurveyedPartition& partition = survey[index];
-    const Seen current{partition.dirty_begin(), partition.configured.segment_ms, partition.truncations};
+    const Seen current{partition.dirty_begin(), erasure_ms(partition.configured), partition.truncations};
     if (partition.internal || current.lost_end.value == 0 || current.segment_ms == INT64_MAX) continue;
     const Seen before = std::exchange(partitions_[partition.id], current);
     // A lower segment.ms also applies to the earlier losses.
@@ -116,7 +116,7 @@ std::map<TopicId, LogDeadlines::Topic> LogDeadlines::list_topics(const Survey& s
       topic.partitions = 0;
     }
     ++topic.partitions;
-    if (!partition.internal) topic.segment_ms = partition.configured.segment_ms;
+    if (!partition.internal) topic.segment_ms = erasure_ms(partition.configured);
   }
   return topics;
 }
@@ -161,6 +161,14 @@ void LogDeadlines::finish_round(const Round& round) {
   is_changed_ = is_changed_ || erased > 0 || has_rolled || topics != topics_;
   topics_ = std::move(topics);
   slack_ms_ = round.slack_ms;
+}
+
+void LogDeadlines::clock_jumped(std::int64_t from_ms, std::int64_t to_ms) {
+  for (auto& [file, deadline_ms] : deadlines_) {
+    const bool moves_along = to_ms < from_ms || deadline_ms < from_ms;
+    deadline_ms = moves_along ? deadline_ms + (to_ms - from_ms) : std::max(deadline_ms, to_ms);
+    is_changed_ = true;
+  }
 }
 
 void LogDeadlines::note_segments(const Survey& survey, const std::map<std::string, std::int64_t>& overdue_bytes) {

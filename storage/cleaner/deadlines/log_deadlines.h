@@ -26,6 +26,8 @@ inline constexpr std::string_view kLogDeadlinesPath = "commitlog.deadlines";
 /// Knows by when each CommitLog file must have left the disk: segment.ms after the first of its records stopped being
 /// served. A freed file keeps its deadline for as long as any of its bytes remain. This class has no clock and does no
 /// I/O. The format of its state is in docs/internals/formats/deadlines.md.
+///
+/// Every `segment_ms` here is the erasure_ms() of a topic: its segment.ms less a step of retention.
 class LogDeadlines {
  public:
   /// Offsets of a partition, some of which have stopped being served.
@@ -58,6 +60,8 @@ class LogDeadlines {
   void note_drops(const DroppedRecords& drops, LogPosition log_end, std::int64_t now_ms);
   /// Follows the two calls above.
   void finish_round(const Round& round);
+  /// A setback postpones no deadline. The deadlines that a gap has passed are due at its end, and are not overdue yet.
+  void clock_jumped(std::int64_t from_ms, std::int64_t to_ms);
   /// Keeps what ShrinkingJob has found overdue, by topic name, for `inspect space`.
   void note_segments(const Survey& survey, const std::map<std::string, std::int64_t>& overdue_bytes);
 

@@ -20,13 +20,17 @@ std::array<const Span*, 2> find_cut_segments(const SurveyedPartition& partition)
 }
 
 /// `seen_ms` is when the deletion was noticed, or nullopt if it may have happened at any time.
-std::int64_t segment_deadline_ms(const CleaningPolicy& policy, const Span& span, std::optional<std::int64_t> seen_ms,
-                                 std::int64_t now_ms, std::int64_t check_interval_ms) {
+std::int64_t segment_deadline_ms(const SurveyedPartition& partition, const Span& span,
+                                 std::optional<std::int64_t> seen_ms, std::int64_t now_ms,
+                                 std::int64_t check_interval_ms) {
+  const CleaningPolicy& policy = partition.configured;
   const auto expiry_ms = [&](std::int64_t timestamp) {
-    return policy.retention_ms >= 0 && timestamp >= 0 ? later_by(timestamp, policy.retention_ms) : INT64_MAX;
+    return policy.retention_ms >= 0 && timestamp >= 0 ? partition.due_ms(timestamp, policy.retention_ms) : INT64_MAX;
   };
   const std::int64_t first_expiry_ms = expiry_ms(span.first_timestamp);
   const std::int64_t assumed_ms = first_expiry_ms <= now_ms ? first_expiry_ms : std::min(span.first_timestamp, now_ms);
+  // A batch without a usable timestamp may have expired a step before it was deleted.
+  if (seen_ms && (span.first_timestamp < 0 || span.first_timestamp > *seen_ms)) *seen_ms -= retention_step(policy).ms;
   const std::int64_t deleted_ms = std::min(seen_ms.value_or(assumed_ms), first_expiry_ms);
   // If the whole segment expires in time, retention deletes it. A follower learns of that up to a check later.
   const std::int64_t last_expiry_ms = expiry_ms(span.timestamp_max);
@@ -55,11 +59,11 @@ std::vector<SegmentDeadlines::Deadline> SegmentDeadlines::update(const Survey& s
           deletions_.try_emplace(key, Deletion{span->first_timestamp, now_ms, !has_begun_}).first->second;
       if (!span->dead_bytes || policy.segment_ms == INT64_MAX) continue;
       const auto seen_ms = deletion.is_inherited ? std::nullopt : std::optional(deletion.seen_ms);
-      std::int64_t at_ms = segment_deadline_ms(policy, *span, seen_ms, now_ms, check_interval_ms);
+      std::int64_t at_ms = segment_deadline_ms(partition, *span, seen_ms, now_ms, check_interval_ms);
       if (deletion.is_inherited)
         at_ms = std::max(at_ms, deletion.seen_ms + std::min(policy.segment_ms, kShrinkingStartDelayMs));
       if (const auto copied = copied_ms_.find(key); copied != copied_ms_.end())
-        at_ms = std::max(at_ms, later_by(copied->second, policy.segment_ms));
+        at_ms = std::max(at_ms, later_by(copied->second, erasure_ms(policy)));
       deadlines.push_back({index, *span, at_ms});
     }
   }
@@ -70,6 +74,12 @@ std::vector<SegmentDeadlines::Deadline> SegmentDeadlines::update(const Survey& s
 void SegmentDeadlines::note_shrinking(PartitionId partition, const Span& span, std::int64_t copied_ms) {
   deletions_.erase(key_of(partition, span));
   copied_ms_[key_of(partition, span)] = copied_ms;
+}
+
+void SegmentDeadlines::clock_jumped(std::int64_t from_ms, std::int64_t to_ms) {
+  const auto move_back = [&](std::int64_t& time_ms) { time_ms -= time_ms > to_ms ? from_ms - to_ms : 0; };
+  for (auto& [key, deletion] : deletions_) move_back(deletion.seen_ms);
+  for (auto& [key, copied_ms] : copied_ms_) move_back(copied_ms);
 }
 
 SegmentRolling SegmentBudget::for_shrinking(const CleaningPolicy& policy) const {

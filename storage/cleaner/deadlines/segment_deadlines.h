@@ -27,6 +27,8 @@ class SegmentDeadlines {
   std::vector<Deadline> update(const Survey& survey, std::int64_t now_ms, std::int64_t check_interval_ms);
   /// The segment of this span has been replaced by a copy of the records that were live at `copied_ms`.
   void note_shrinking(PartitionId partition, const Span& span, std::int64_t copied_ms);
+  /// Moves the noted times that a setback has put into the future.
+  void clock_jumped(std::int64_t from_ms, std::int64_t to_ms);
 
  private:
   using Key = std::pair<PartitionId, bool>;  // and whether the segment is relocated
@@ -41,7 +43,7 @@ class SegmentDeadlines {
 
   std::map<Key, Deletion> deletions_;
   /// Records that retention had to hold back expired long before they are deleted. They must not cause a copy in every
-  /// check, so the next deadline is at least segment.ms after the last copy.
+  /// check, so the next deadline is at least erasure_ms() after the last copy.
   std::map<Key, std::int64_t> copied_ms_;
   bool has_begun_ = false;
 };

@@ -99,6 +99,8 @@ class ErasureByCause : public Erasure, public testing::WithParamInterface<Cause>
 INSTANTIATE_TEST_SUITE_P(
     Causes, ErasureByCause,
     testing::Values(Cause{"retention", {.retention_ms = 20'000}, [](Erasure& test) { test.wait(20'000); }},
+                    Cause{
+                        "retention_step", {.retention_ms = 320'000}, [](Erasure& test) { test.world.clean(319'000); }},
                     Cause{"delete_records", {}, &Erasure::delete_records},
                     Cause{"delete_topic", {}, &Erasure::delete_topic},
                     Cause{"second_copies", {.relocate_after_ms = 0}, &Erasure::delete_topic},
@@ -129,6 +131,15 @@ TEST_P(ErasureByCause, IsNotPostponedOrForgottenByRestarts) {
     restart();
     wait((kSegmentMs + kCheckMs) / 5);
   }
+  expect_erased();
+}
+
+TEST_F(Erasure, CountsFromTheExpiryIfTheTopicIsDeletedBeforeItsStep) {
+  write_beside_kept({.retention_ms = 16 * kSegmentMs});
+  world.clean(16 * kSegmentMs + kSegmentMs / 2);
+  ASSERT_EQ(world.view(kPersonal).start, Offset{0});
+  delete_topic();
+  wait(kSegmentMs / 2 + kCheckMs);
   expect_erased();
 }
 

@@ -13,7 +13,7 @@ LogErasure::LogErasure(StoreAccess& access, const ShrinkingJob& shrinking)
     : access_(access), shrinking_(shrinking), inherited_(access.store().layout().drops()) {
   access_.store().changes().set_segment_ms_finder([&host = access.host()](const PartitionKey& key) {
     const std::optional<CleanerHost::Cleanable> cleanable = host.cleanable(key);
-    return cleanable ? std::optional(cleanable->policy.segment_ms) : std::nullopt;
+    return cleanable ? std::optional(erasure_ms(cleanable->policy)) : std::nullopt;
   });
 }
 
@@ -36,7 +36,7 @@ Result<void> LogErasure::run_round(const CleanerRound& round) {
     const LogDeadlines::Loss& loss = losses[index];
     const SurveyedPartition& partition = survey[loss.partition];
     if (!layout.contains(partition.id)) return;  // its removal names the files
-    deadlines_.note_files(layout.files_with(partition.id, loss.begin, loss.end), partition.configured.segment_ms,
+    deadlines_.note_files(layout.files_with(partition.id, loss.begin, loss.end), erasure_ms(partition.configured),
                           now_ms);
   }));
   std::vector<LogPosition> files;
@@ -53,6 +53,12 @@ Result<void> LogErasure::run_round(const CleanerRound& round) {
   store();
   if (deadlines_.is_changed()) return protocol::ok();
   return access_.host().on_lane([&] { cleaned.layout().forget_drops(deadlines_.noted_end()); });
+}
+
+void LogErasure::clock_jumped(std::int64_t from_ms, std::int64_t to_ms) {
+  if (!std::exchange(is_loaded_, true)) load();
+  deadlines_.clock_jumped(from_ms, to_ms);
+  store();
 }
 
 void LogErasure::finish(std::int64_t now_ms) {
@@ -121,9 +127,9 @@ std::int64_t LogErasure::report_overdue(std::span<const FileUse> files, std::int
     access_.host().report(CleanerHost::Severity::kWarning,
                           "erasure is late: up to " + std::to_string(bytes) +
                               " bytes of deleted records remain in the CommitLog after their topics' segment.ms, in " +
-                              log_file_path(*oldest) + " for " + std::to_string(late_ms / 1000) +
-                              " seconds; check the free space, log.cleaner.io.max.bytes.per.second and the cleaner's "
-                              "errors");
+                              log_file_path(*oldest) + " for " + std::to_string(late_ms / 1000) + " seconds; " +
+                              (late_ms > uptime_ms ? "it was due before the broker started. If this persists, " : "") +
+                              "check the free space, log.cleaner.io.max.bytes.per.second and the cleaner's errors");
   }
   return bytes;
 }

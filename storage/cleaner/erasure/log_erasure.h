@@ -30,6 +30,7 @@ class LogErasure final : public CleanerJob {
   std::string_view activity() const override { return "noting deadlines"; }
   /// Notes what has stopped being served since the last round. Only shutdown is returned.
   Result<void> run_round(const CleanerRound& round) override;
+  void clock_jumped(std::int64_t from_ms, std::int64_t to_ms) override;
   /// Notes the last removals once the host has shut down, while the lane waits for the cleaner's thread to end.
   void finish(std::int64_t now_ms);
   /// Returns the dead bytes of the files that are overdue. It logs them, and overdue segments, at a limited rate.

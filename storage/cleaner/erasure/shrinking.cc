@@ -54,6 +54,12 @@ std::int64_t ShrinkingJob::overdue_bytes() const {
   return sum;
 }
 
+void ShrinkingJob::clock_jumped(std::int64_t from_ms, std::int64_t to_ms) {
+  deadlines_.clock_jumped(from_ms, to_ms);
+  if (copy_) copy_->begun_ms += to_ms - from_ms;
+  next_warning_ms_ = 0;
+}
+
 Result<void> ShrinkingJob::step(std::int64_t now_ms) {
   do {
     if (!copy_) {

@@ -28,6 +28,7 @@ class ShrinkingJob final : public CleanerJob {
   std::string_view activity() const override { return "erasing deleted records"; }
   /// Notes new deletions. After a retention check, it replaces the waiting segments with those that are due.
   Result<void> run_round(const CleanerRound& round) override;
+  void clock_jumped(std::int64_t from_ms, std::int64_t to_ms) override;
   bool has_work() const override { return copy_ || !waiting_.empty(); }
   /// Leaves the partition that is being compacted to the next check. Compaction in turn leaves out the one being
   /// shrunk.
@@ -49,7 +50,7 @@ class ShrinkingJob final : public CleanerJob {
 
     const SurveyedPartition partition;
     const Span span;
-    const std::int64_t begun_ms;
+    std::int64_t begun_ms;
     const RelocationEntry target;  // names the new files
     const SyncWatch watch;
     RelocatedWriter writer;

@@ -7,6 +7,7 @@
 
 #include "protocol/base/result.h"
 #include "storage/cleaner/survey/policy.h"
+#include "storage/clock/age_clock.h"
 #include "storage/compaction/compaction_constraints.h"
 #include "storage/relocation/relocated_files.h"
 #include "storage/types.h"
@@ -25,12 +26,15 @@ class CleanerHost {
   /// then until Cleaner::run() returns, the lane must not use the store.
   virtual protocol::Result<void> on_lane(const std::function<void()>& job) = 0;
   virtual protocol::Result<void> pause(std::int64_t duration_ms) = 0;
-  enum class Severity : std::uint8_t { kInfo, kWarning, kError };
+  /// The host may drop errors to limit their rate. An alert is an error that it never drops.
+  enum class Severity : std::uint8_t { kInfo, kWarning, kError, kAlert };
   virtual void report(Severity severity, const std::string& message) = 0;
 
   // -- On the lane.
 
   virtual CleanerSettings settings() = 0;
+  /// The broker's clock, advanced to the present.
+  virtual AgeClock& ages() = 0;
   struct Cleanable {
     CleaningPolicy policy;
     Offset stable_end;                // the last stable offset: nothing at or above it is compacted

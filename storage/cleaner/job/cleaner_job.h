@@ -32,6 +32,8 @@ class CleanerJob {
   /// Names the job in error messages.
   virtual std::string_view activity() const = 0;
   virtual Result<void> run_round(const CleanerRound& /*round*/) { return protocol::ok(); }
+  /// The wall clock has jumped, and the job must adjust the times that it has kept.
+  virtual void clock_jumped(std::int64_t /*from_ms*/, std::int64_t /*to_ms*/) {}
   virtual bool has_work() const { return false; }
   /// Requires has_work(). Does some of that work, and returns at the latest when StoreAccess::step_is_over().
   virtual Result<void> step(std::int64_t /*now_ms*/) { return protocol::ok(); }

@@ -11,6 +11,19 @@ std::int64_t wait_until(std::int64_t due_ms, std::int64_t now_ms) {
   return due_ms == INT64_MAX ? INT64_MAX : std::max(due_ms, now_ms) - now_ms;
 }
 
+bool is_recovering(const CleanerSchedule::Observation& seen, const Plan& plan) {
+  return seen.has_refused || plan.memory.refused_at_ms.has_value();
+}
+
+/// Whether the partition begins with a segment that has expired as a whole, and must leave the disk now.
+bool has_due_segment(const SurveyedPartition& partition, std::int64_t now_ms) {
+  const CleaningPolicy& policy = partition.policy;
+  if (policy.retention_ms < 0 || partition.spans.empty() || partition.spans.front().first_timestamp < 0) return false;
+  const Span& first = partition.spans.front();
+  return partition.due_ms(first.timestamp_max, policy.retention_ms) < now_ms &&
+         later_by(partition.due_ms(first.first_timestamp, policy.retention_ms), policy.segment_ms) <= now_ms;
+}
+
 }  // namespace
 
 std::int64_t CleanerSchedule::tick_interval_ms() const {
@@ -36,8 +49,8 @@ std::int64_t CleanerSchedule::until_compaction_ms(const Observation& seen) const
 }
 
 std::int64_t CleanerSchedule::idle_ms(const Observation& seen, const Plan& plan) const {
-  const bool is_recovering = seen.has_refused || plan.memory.refused_at_ms.has_value();
-  if (is_requested_ || plan.rolls || seen.deletions != deletions_ || is_recovering || is_urgent(seen.traffic, plan))
+  if (is_requested_ || plan.rolls || seen.deletions != deletions_ || is_recovering(seen, plan) ||
+      is_urgent(seen.traffic, plan))
     return 0;
   return std::min(
       {until_retention_ms(seen, plan), until_compaction_ms(seen), wait_until(plan.next_plan_ms, seen.now_ms)});
@@ -54,10 +67,19 @@ std::optional<CleanerSchedule::Checks> CleanerSchedule::begin_round(const Observ
   if (latest_.retention) {
     retention_at_ms_ = seen.uptime_ms;
     latest_.retention_checked_ms = seen.now_ms;
-    urgent_retention_bytes_ =
-        seen.traffic.appended.all + std::max(seen.available_bytes / kRetentionChecksPerFreeSpace, kUrgentRollBytesMin);
+    urgent_retention_bytes_ = seen.traffic.appended.all +
+                              std::max(seen.disk.available_bytes / kRetentionChecksPerFreeSpace, kUrgentRollBytesMin);
   }
   return latest_;
+}
+
+RetentionStep step_at_check(const SurveyedPartition& partition, const CleanerSchedule::Observation& seen,
+                            const Plan& plan) {
+  const auto awaited = plan.awaited_steps_ms.find(partition.id);
+  const bool keeps_due_file = awaited != plan.awaited_steps_ms.end() && awaited->second <= seen.now_ms;
+  if (seen.disk.eager || is_recovering(seen, plan) || keeps_due_file || has_due_segment(partition, seen.now_ms))
+    return {};
+  return partition.step();
 }
 
 }  // namespace braid::storage

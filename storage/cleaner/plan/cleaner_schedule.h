@@ -24,7 +24,7 @@ class CleanerSchedule {
     std::int64_t now_ms = 0;  // on the clock of the plan
     Traffic traffic = {};
     std::uint64_t deletions = 0;  // see StoreChanges
-    std::int64_t available_bytes = INT64_MAX / 2;
+    DiskPressure disk = {};
     bool has_refused = false;  // records, since the last call of begin_round()
   };
   /// The checks of one round. Every round also surveys the store and plans.
@@ -60,5 +60,10 @@ class CleanerSchedule {
   Checks latest_;
   bool is_requested_ = true;
 };
+
+/// The step that a retention check applies to the partition. It is zero, so that all expired records are deleted now,
+/// if the disk is short of space or if erasure would otherwise copy them. A pure function.
+RetentionStep step_at_check(const SurveyedPartition& partition, const CleanerSchedule::Observation& seen,
+                            const Plan& plan);
 
 }  // namespace braid::storage

@@ -30,7 +30,7 @@ class CleanerScheduleTest : public testing::Test {
   }
 
   CleanerSchedule schedule;
-  CleanerSchedule::Observation seen{.now_ms = kStartMs, .available_bytes = 400 * kMiB};
+  CleanerSchedule::Observation seen{.now_ms = kStartMs, .disk = {.available_bytes = 400 * kMiB}};
   Plan plan;
 };
 
@@ -103,6 +103,16 @@ TEST_F(CleanerScheduleTest, PlansForScatteredRecordsOnceTheRunningMovesHaveEnded
   EXPECT_EQ(tick(31), "none");
   seen.traffic.is_relocating = false;
   EXPECT_EQ(tick(32), "round");
+}
+
+TEST_F(CleanerScheduleTest, EveryCheckIsAStepWhileRecordsAreRefusedAndForLocalLimits) {
+  SurveyedPartition partition{.policy = {.retention_ms = 1600}};
+  EXPECT_EQ(step_at_check(partition, seen, plan).ms, 100);
+  EXPECT_EQ(step_at_check(partition, {.has_refused = true}, plan).ms, 0);
+  plan.memory.refused_at_ms = 0;
+  EXPECT_EQ(step_at_check(partition, seen, plan).ms, 0);
+  partition.has_local_limits = true;
+  EXPECT_EQ(step_at_check(partition, seen, {}).ms, 0);
 }
 
 }  // namespace cleaner_schedule_test

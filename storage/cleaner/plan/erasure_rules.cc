@@ -84,7 +84,8 @@ class DueFiles {
     raise_boundaries(wanted_, pins);
   }
 
-  /// The spans in the file that will not have expired before `time_ms`. For the others, it asks for a check then.
+  /// The spans in the file that retention will not have deleted by `time_ms`. For the others, it asks for a step
+  /// then. That step may be early by half, so other topics' deadlines cannot make a log start move all the time.
   Boundaries find_pins(LogPosition file, std::int64_t time_ms) {
     ++plan_.examined_files;
     Boundaries pins;
@@ -92,10 +93,13 @@ class DueFiles {
       const SurveyedPartition& partition = state_.survey[index];
       const Span* const span = partition.internal ? nullptr : find_span_in(partition, file);
       if (span == nullptr) continue;
-      if (expiry_ms(partition, *span, state_.now_ms) >= time_ms) {
+      const std::int64_t step_ms = partition.step().ms / (partition.applies_retention ? 2 : 1);
+      if (later_by(expiry_ms(partition, *span, state_.now_ms), step_ms) >= time_ms) {
         pins[index] = span->end;
       } else {
         plan_.next_retention_ms = std::min(plan_.next_retention_ms, time_ms);
+        std::int64_t& awaited_ms = plan_.awaited_steps_ms.try_emplace(partition.id, time_ms).first->second;
+        awaited_ms = std::min(awaited_ms, time_ms);
       }
     }
     return pins;
@@ -116,7 +120,7 @@ class DueFiles {
     plan_.rewrites_internal_topics = true;
   }
 
-  /// A file that spans less than segment.ms has expired as a whole by the deadline that its first record gives it.
+  /// Retention empties a file that spans shared_file_span_ms() by the deadline that its first record gives it.
   /// That also holds for a file whose records have all been deleted, since any partition may write to it next.
   std::int64_t find_roll_ms() const {
     std::int64_t age_ms = INT64_MAX;
@@ -127,9 +131,9 @@ class DueFiles {
     };
     for (const SurveyedPartition& partition : state_.survey) {
       const CleaningPolicy& policy = partition.configured;
-      const std::int64_t span_ms = policy.segment_ms - policy.segment_ms / 16;
-      if (policy.retention_ms < 0 || policy.segment_ms == INT64_MAX) continue;
-      if (span_ms < std::max(pause_ms_, policy.retention_ms / kFilesRolledByTimeMax)) continue;
+      const std::int64_t span_ms =
+          std::max({shared_file_span_ms(policy), pause_ms_, policy.retention_ms / kFilesRolledByTimeMax});
+      if (policy.retention_ms < 0 || policy.segment_ms == INT64_MAX || span_ms >= policy.segment_ms) continue;
       if (has_only_deleted_records || ends_in_active_file(partition.spans) || ends_in_active_file(partition.duplicates))
         age_ms = std::min(age_ms, span_ms);
     }

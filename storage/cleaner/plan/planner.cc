@@ -74,7 +74,8 @@ void forget_outdated_verdicts(const DirectoryState& state, Plan& plan) {
   std::uint64_t premises = 2 * static_cast<std::uint64_t>(plan.level) + (state.disk.eager ? 1 : 0);
   for (const SurveyedPartition& partition : state.survey) {
     if (partition.policy.retention_ms < 0 && partition.policy.retention_bytes < 0) continue;
-    for (const std::int64_t limit : {partition.policy.retention_ms, partition.policy.retention_bytes})
+    for (const std::int64_t limit :
+         {partition.policy.retention_ms, partition.policy.retention_bytes, partition.step().ms})
       premises = premises * 0x9E3779B97F4A7C15U + static_cast<std::uint64_t>(limit);
   }
   if (std::exchange(plan.memory.verdict_premises, premises) == premises) return;

@@ -77,8 +77,9 @@ struct Plan {
   bool rewrites_internal_topics = false;
   bool discards_spares = false;
 
-  std::int64_t next_plan_ms = INT64_MAX;       // a deadline needs another plan then
-  std::int64_t next_retention_ms = INT64_MAX;  // a file waits for its records to expire until then
+  std::int64_t next_plan_ms = INT64_MAX;                      // a deadline needs another plan then
+  std::int64_t next_retention_ms = INT64_MAX;                 // a file waits for its records to expire until then
+  std::map<PartitionId, std::int64_t> awaited_steps_ms = {};  // the same time for each partition of such a file
 
   DiskLevel level = DiskLevel::kAmple;
   bool refuses = false;             // records have been refused just now

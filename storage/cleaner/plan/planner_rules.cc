@@ -53,8 +53,9 @@ std::int64_t expiry_ms(const SurveyedPartition& partition, const Span& span, std
   // A span cannot expire before those that precede it. One with later timestamps is noticed once it is the first.
   const std::int64_t age_from_ms =
       std::max(partition.age_from_ms(partition.spans.front(), now_ms), partition.age_from_ms(span, now_ms));
-  return later_by(std::clamp<std::int64_t>(age_from_ms, 0, std::max<std::int64_t>(now_ms, 0)),
-                  partition.policy.retention_ms);
+  return partition.due_ms(
+      std::clamp<std::int64_t>(age_from_ms, 0, std::max<std::int64_t>(partition.stamp_ms(now_ms), 0)),
+      partition.policy.retention_ms);
 }
 
 std::int64_t bytes_to_move(const Survey& survey, const Boundaries& wanted, const Boundaries& planned,

@@ -22,7 +22,7 @@ Boundaries plan_for_scattered(const DirectoryState& state, Boundaries scattered,
 bool request_file(const FileUse& use, Plan& plan);
 /// The partition's live records in this file, which must not be merged, or null.
 const Span* find_span_in(const SurveyedPartition& partition, LogPosition file);
-/// When retention.ms will have deleted the span, or INT64_MAX if that is not to be expected.
+/// When the span will have expired by retention.ms, or INT64_MAX if that is not to be expected.
 std::int64_t expiry_ms(const SurveyedPartition& partition, const Span& span, std::int64_t now_ms);
 /// What `wanted` moves beyond `planned`. Only a prefix of a partition can move, so this includes its records in older
 /// files. The count ends once it has passed `bytes_max`.

@@ -115,16 +115,15 @@ class Simulation {
     Partition& partition = *chosen;
     const std::int64_t kind = below(3);
     if (kind == 0) had_records_deleted_.insert(partition.number);
-    if (kind == 0) return move_start(partition, partition.start + below(partition.end() - partition.start + 1), false);
-    for (std::int64_t offset = partition.start; offset < partition.end(); ++offset)
-      stop_serving(partition, offset, now_ms_);
+    if (kind == 0) return move_start(partition, partition.start + below(partition.end() - partition.start + 1));
+    for (std::int64_t offset = partition.start; offset < partition.end(); ++offset) stop_serving(partition, offset);
     if (kind == 1) {  // a compaction that happens to leave the sizes as they are
       if (log_.used_bytes() + partition.bytes_of(partition.boundary, partition.end()) < workload_.disk_bytes / 2) {
         partition.boundary = partition.clean_end = partition.end();
         return;
       }
     }
-    drops_[partition.topic()] = {SimulatedLog::files_with(partition, 0, INT64_MAX), partition.policy.segment_ms, 1};
+    drops_[partition.topic()] = {SimulatedLog::files_with(partition, 0, INT64_MAX), erasure_ms(partition.policy), 1};
     log_.partitions.erase(chosen);
     create_topic();
     if (below(3) == 0) crash();
@@ -145,33 +144,43 @@ class Simulation {
   }
 
   CleanerSchedule::Observation observe() const {
-    return {now_ms_,     now_ms_, {appended_, 16 * kMiB}, deletions_, workload_.disk_bytes - log_.used_bytes(),
-            has_refused_};
+    return {now_ms_, now_ms_, {appended_, 16 * kMiB}, deletions_, disk(), has_refused_};
   }
 
-  void stop_serving(const Partition& partition, std::int64_t offset, std::int64_t since_ms) {
-    // A check that finds a record just expired has used up the rule's slack, and the work takes some rounds.
+  DiskPressure disk() const {
+    const std::int64_t available_bytes = workload_.disk_bytes - log_.used_bytes();
+    return {available_bytes < workload_.disk_bytes / 5, available_bytes, workload_.disk_bytes};
+  }
+
+  static std::int64_t expired_ms(const Partition& partition, std::int64_t offset) {
+    return partition.policy.retention_ms < 0 ? INT64_MAX
+                                             : partition.at(offset).timestamp + partition.policy.retention_ms;
+  }
+
+  /// The deadline counts from the record's expiry, if that came first.
+  void stop_serving(const Partition& partition, std::int64_t offset) {
+    // A check that finds a step just due has used up the rule's slack, and the work takes some rounds.
     constexpr std::int64_t kWorkMs = 5 * 60'000;
+    const std::int64_t since_ms = std::min(now_ms_, expired_ms(partition, offset));
     log_.stop_serving(partition, offset, since_ms + partition.policy.segment_ms + kCheckMs + kWorkMs);
   }
 
-  void move_start(Partition& partition, std::int64_t start, bool by_time) {
-    for (; partition.start < start; ++partition.start) {
-      const std::int64_t expired_ms = partition.at(partition.start).timestamp + partition.policy.retention_ms;
-      stop_serving(partition, partition.start, by_time ? expired_ms : now_ms_);
-    }
+  void move_start(Partition& partition, std::int64_t start) {
+    for (; partition.start < start; ++partition.start) stop_serving(partition, partition.start);
     partition.boundary = std::max(partition.boundary, start);
   }
 
-  void apply_retention() {
+  bool is_oldest_beyond_limit(const Partition& partition, RetentionStep step) const {
+    if (partition.start == partition.end()) return false;
+    const std::int64_t limit = partition.policy.retention_bytes;
+    return expired_ms(partition, partition.start) < now_ms_ - step.ms ||
+           (limit >= 0 && partition.bytes_of(partition.start + 1, partition.end()) >= limit + step.bytes);
+  }
+
+  void apply_retention(const CleanerSchedule::Observation& seen) {
     for (Partition& partition : log_.partitions) {
-      const CleaningPolicy& policy = partition.policy;
-      while (policy.retention_ms >= 0 && partition.start < partition.end() &&
-             partition.at(partition.start).timestamp + policy.retention_ms < now_ms_)
-        move_start(partition, partition.start + 1, true);
-      while (policy.retention_bytes >= 0 && partition.start < partition.end() &&
-             partition.bytes_of(partition.start + 1, partition.end()) >= policy.retention_bytes)
-        move_start(partition, partition.start + 1, false);
+      if (!is_oldest_beyond_limit(partition, step_at_check(segments_.survey_of(partition), seen, plan_))) continue;
+      while (is_oldest_beyond_limit(partition, {})) move_start(partition, partition.start + 1);
     }
     segments_.update(now_ms_, true);
     for (const Partition& partition : log_.partitions) expect_no_needless_shrinking(partition);
@@ -195,7 +204,7 @@ class Simulation {
     for (const LogDeadlines::Loss& loss : deadlines_.take_losses(survey)) {
       const Partition& partition = log_.partitions[loss.partition];
       deadlines_.note_files(SimulatedLog::files_with(partition, loss.begin.value, loss.end.value),
-                            partition.policy.segment_ms, now_ms_);
+                            erasure_ms(partition.policy), now_ms_);
     }
     deadlines_.note_drops(std::exchange(drops_, {}), {}, now_ms_);
     deadlines_.finish_round({survey, log_.positions(), log_.spares, {}, now_ms_, kCheckMs});
@@ -204,7 +213,7 @@ class Simulation {
   }
 
   void run_round(const CleanerSchedule::Observation& seen, const CleanerSchedule::Checks& checks) {
-    if (checks.retention) apply_retention();
+    if (checks.retention) apply_retention(seen);
     log_.free_dead_files();
     const Survey survey = log_.survey();
     update_deadlines(survey);
@@ -218,9 +227,7 @@ class Simulation {
                                .active_since_ms = deadlines_.active_since_ms(),
                                .tail_bytes = seen.traffic.tail_bytes,
                                .appended = appended_,
-                               .disk = {.eager = available_bytes < workload_.disk_bytes / 5,
-                                        .available_bytes = available_bytes,
-                                        .total_bytes = workload_.disk_bytes},
+                               .disk = disk(),
                                .resuming_bytes = kReserveBytes,
                                .has_refused = seen.has_refused,
                                .now_ms = now_ms_,

@@ -36,7 +36,7 @@ bool expires_shortly(const SurveyedPartition& partition, const Span& span, std::
   const CleaningPolicy& policy = partition.policy;
   const auto age_from_ms = [&](const Span& of) { return std::min(partition.age_from_ms(of, now_ms), now_ms); };
   if (span.begin >= partition.retained_from) return false;
-  if (policy.retention_ms >= 0 && later_by(age_from_ms(span), policy.retention_ms) <= now_ms + kExpiresSoonMs)
+  if (policy.retention_ms >= 0 && partition.due_ms(age_from_ms(span), policy.retention_ms) <= now_ms + kExpiresSoonMs)
     return true;
   // The partition has reached half of its size limit in half of that time.
   return policy.retention_bytes >= 0 && age_from_ms(partition.spans.front()) >= now_ms - kExpiresSoonMs / 2 &&

@@ -170,7 +170,7 @@ class SparseFiles {
     const std::int64_t due_ms = expiry_ms(partition, span, now_ms);
     // A follower expects the leader to have deleted what expired before this time.
     const std::int64_t overdue_ms = now_ms - kClockSkewMs - 2 * std::min(state_.retention_interval_ms, INT64_MAX / 4);
-    if (!partition.applies_retention && due_ms < overdue_ms) return false;
+    if (!partition.applies_retention && later_by(due_ms, partition.step().ms) < overdue_ms) return false;
     const std::int64_t file_age_ms = std::max<std::int64_t>(now_ms - file.created_ms, 0);
     return due_ms <= now_ms + std::min(file_age_ms, is_full_ ? kFullDiskExpiryWaitMs : INT64_MAX) + kCleanerTickMs;
   }

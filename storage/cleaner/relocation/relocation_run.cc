@@ -61,7 +61,7 @@ Result<Work> RelocationRun::copy(PartitionMove& move) {
   }
   const auto append_if_old = [&](const protocol::RecordBatch& batch) -> Result<ScanStep> {
     const std::int64_t from_ms = partition.age_from_ms(Offset{batch.next_offset()}, batch.max_timestamp(), now_ms_);
-    return later_by(from_ms, policy.relocate_after_ms) > now_ms_ ? ScanStep::kStop : append(batch);
+    return partition.due_ms(from_ms, policy.relocate_after_ms) > now_ms_ ? ScanStep::kStop : append(batch);
   };
   if (policy.relocate_after_ms >= 0 && move.is_readable && move.read_end >= move.boundary && !is_interrupted)
     TRY_DO(access_.scan(partition, tracker.cut().offset, partition.stable_end, append_if_old));

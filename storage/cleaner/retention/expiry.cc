@@ -19,12 +19,14 @@ Offset deletable_end(const SurveyedPartition& partition) {
 
 }  // namespace
 
-Expiry::Expiry(const SurveyedPartition& partition, std::int64_t now_ms, Offset earlier_end, std::int64_t earlier_ms)
+Expiry::Expiry(const SurveyedPartition& partition, std::int64_t now_ms, RetentionStep step, Offset earlier_end,
+               std::int64_t earlier_ms)
     : partition_(partition),
       now_ms_(now_ms),
       earlier_end_(earlier_end),
       earlier_ms_(earlier_ms),
       end_(deletable_end(partition)),
+      step_(step),
       left_bytes_(partition.live_bytes()),
       cut_{.offset = partition.entry.start} {
   for (const Span& span : partition.spans)
@@ -36,8 +38,10 @@ const Span* Expiry::take_spans() {
   while (current_ < partition_.spans.size() && offered_ != current_) {
     const Span& span = partition_.spans[current_];
     // A size that is only an upper bound must not delete anything that precedes it.
-    const bool is_excess = limit >= 0 && span.end >= unmeasured_end_ && left_bytes_ - span.bytes >= limit;
-    if (take(span, partition_.age_from_ms(span, now_ms_), is_excess)) continue;
+    const bool is_excess = limit >= 0 && span.end >= unmeasured_end_ && left_bytes_ - span.bytes - step_.bytes >= limit;
+    // Above the cutoff, an expired timestamp does not prove that the earlier ones in the span have expired.
+    const std::int64_t from_ms = partition_.age_from_ms(span, now_ms_);
+    if (take(span, from_ms < timestamp_min().value_or(0) ? from_ms : INT64_MAX, is_excess)) continue;
     offered_ = current_;
     return span.begin < end_ && (partition_.policy.retention_ms >= 0 || excess_bytes() > 0) ? &span : nullptr;
   }
@@ -45,8 +49,9 @@ const Span* Expiry::take_spans() {
 }
 
 bool Expiry::is_due(const Span& batch) const {
-  return batch.end <= end_ && (batch.bytes <= excess_bytes() ||
-                               is_expired(partition_.age_from_ms(batch.end, batch.timestamp_max, now_ms_), now_ms_));
+  return batch.end <= end_ &&
+         (batch.bytes <= excess_bytes() ||
+          is_expired(partition_.age_from_ms(batch.end, batch.timestamp_max, now_ms_), now_ms_ - step_.ms));
 }
 
 bool Expiry::take_batch(const Span& batch) {
@@ -66,24 +71,26 @@ void Expiry::take_excess(const Span& part) {
 
 std::optional<std::int64_t> Expiry::timestamp_min() const {
   const std::int64_t retention_ms = partition_.policy.retention_ms;
-  return retention_ms >= 0 && retention_ms < now_ms_ ? std::optional(now_ms_ - retention_ms) : std::nullopt;
+  const std::int64_t cutoff_ms = retention_ms >= 0 ? partition_.cutoff_ms(retention_ms, now_ms_) : 0;
+  return cutoff_ms > 0 ? std::optional(cutoff_ms) : std::nullopt;
 }
 
 std::int64_t Expiry::excess_bytes() const {
   const std::int64_t limit = partition_.policy.retention_bytes;
   if (limit < 0 || current_ == partition_.spans.size() || partition_.spans[current_].end <= unmeasured_end_) return 0;
-  return std::max<std::int64_t>(left_bytes_ - taken_bytes_, limit) - limit;
+  return std::max<std::int64_t>(left_bytes_ - taken_bytes_ - step_.bytes, limit) - limit;
 }
 
 bool Expiry::is_expired(std::int64_t age_from_ms, std::int64_t at_ms) const {
-  return partition_.policy.retention_ms >= 0 && later_by(age_from_ms, partition_.policy.retention_ms) < at_ms;
+  return partition_.policy.retention_ms >= 0 && partition_.due_ms(age_from_ms, partition_.policy.retention_ms) < at_ms;
 }
 
 bool Expiry::take(const Span& records, std::int64_t age_from_ms, bool is_excess) {
-  const bool is_old = is_expired(age_from_ms, now_ms_);
+  const bool is_old = is_expired(age_from_ms, now_ms_ - step_.ms);
   const Span& span = partition_.spans[current_];
   if (records.end > std::min(end_, span.end) || !(is_old || is_excess)) return false;
   protocol::check(records.end > cut_.offset, "records are offered in offset order");
+  step_ = {};
   (is_old ? reasons_.time : reasons_.size) = true;
   if (records.end > earlier_end_ && is_expired(age_from_ms, earlier_ms_)) reasons_.expired_on_arrival = true;
 

@@ -20,8 +20,9 @@ class Expiry {
   };
 
   /// The partition must outlive this object. The records from `earlier_end` on were appended after `earlier_ms`.
-  Expiry(const SurveyedPartition& partition, std::int64_t now_ms, Offset earlier_end = Offset{INT64_MAX},
-         std::int64_t earlier_ms = 0);
+  /// Nothing is taken unless the first records are beyond a limit by `step`.
+  Expiry(const SurveyedPartition& partition, std::int64_t now_ms, RetentionStep step = {},
+         Offset earlier_end = Offset{INT64_MAX}, std::int64_t earlier_ms = 0);
 
   /// Takes the spans that are due as a whole. Returns the next one if some of its batches may be due, and null if there
   /// is none or it has been returned before. The other take functions are for parts of that span.
@@ -35,7 +36,7 @@ class Expiry {
 
   /// Nothing at or above this offset is deleted.
   Offset end() const { return end_; }
-  /// Batches with an earlier timestamp have expired. Nullopt if none can have.
+  /// Batches with an earlier timestamp have expired. Nullopt if that is true of no timestamp.
   std::optional<std::int64_t> timestamp_min() const;
   /// What retention.bytes allows to be deleted from the current span.
   std::int64_t excess_bytes() const;
@@ -52,6 +53,7 @@ class Expiry {
   const Offset earlier_end_;
   const std::int64_t earlier_ms_;
   const Offset end_;
+  RetentionStep step_;            // zero once records have been taken
   Offset unmeasured_end_;         // of the last span whose size is only an upper bound
   std::int64_t left_bytes_ = 0;   // from the beginning of the current span on
   std::int64_t taken_bytes_ = 0;  // of the current span

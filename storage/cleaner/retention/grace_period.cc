@@ -1,75 +1,170 @@
 #include "storage/cleaner/retention/grace_period.h"
 
-#include <memory>
+#include <algorithm>
+#include <chrono>
+#include <cstdlib>
 #include <string>
+#include <utility>
 
-#include "protocol/base/crc32c.h"
-#include "protocol/wire/reader.h"
-#include "protocol/wire/writer.h"
-#include "storage/cleaner/limits.h"
-#include "storage/env/whole_file.h"
-#include "storage/errors.h"
+#include "storage/clock/limits.h"
 
 namespace braid::storage {
 namespace {
 
-constexpr std::uint8_t kCleanerStateVersion = 1;
-constexpr std::size_t kCleanerStateCrcBytes = 4;
-constexpr std::size_t kCleanerStateFixedBytes = kCleanerStateCrcBytes + 1 + 1 + 8 + 8;
+constexpr const char* kGraceAdvice = "Set log.cleaner.grace.ms=0 to end the grace period now";
 
-struct SavedState {
-  GracePeriod period;
-  std::int64_t last_run_ms = 0;
-};
+std::int64_t whole_ms_between(protocol::Instant from, protocol::Instant to) {
+  return std::chrono::floor<std::chrono::milliseconds>(to - from).count();
+}
 
-Result<SavedState> read_cleaner_state(FileSystem& files) {
-  TRY(const std::unique_ptr<File> file, files.open(kCleanerStatePath, {}));
-  TRY(const std::uint64_t size, file->size());
-  if (size < kCleanerStateFixedBytes || size > kCleanerStateBytesMax) return make_error_code(StorageErrc::corrupt);
-  protocol::Bytes bytes(size);
-  TRY_DO(file->read(0, bytes));
-  protocol::Reader in(bytes);
-  if (in.u32() != protocol::crc32c(ByteView(bytes).subspan(kCleanerStateCrcBytes)) || in.u8() != kCleanerStateVersion)
-    in.fail();
-  SavedState saved;
-  saved.period.reason = static_cast<GracePeriod::Reason>(in.u8());
-  saved.last_run_ms = in.i64();
-  saved.period.elapsed_ms = in.i64();
-  while (in.ok() && in.remaining() > 0) saved.period.topics.insert(in.uuid());
-  if (!in.ok() || saved.period.reason > GracePeriod::Reason::kClockJump) return make_error_code(StorageErrc::corrupt);
-  return saved;
+std::string minutes_text(std::int64_t duration_ms) {
+  return std::to_string(later_by(duration_ms, 59'999) / 60'000) + " minutes";
 }
 
 }  // namespace
 
-GracePeriod GracePeriod::load(FileSystem& files, const std::set<TopicId>& existing, std::int64_t now_ms) {
-  if (existing.empty()) return {};
-  const auto saved = read_cleaner_state(files);
-  if (saved.has_error()) return {.reason = Reason::kUpgrade, .topics = existing};
-  if (now_ms <= later_by(saved->last_run_ms, kClockJumpMs)) return saved->period;
-  return {.reason = saved->period.reason == Reason::kUpgrade ? Reason::kUpgrade : Reason::kClockJump,
-          .topics = existing};
+GracePeriod::GracePeriod(StoreAccess& access, const protocol::Clock& clock)
+    : access_(access), clock_(clock), ages_(access.host().ages()) {
+  std::set<TopicId>& existing = initial_topics_.emplace();
+  for (const PartitionId id : access.store().partitions()) {
+    const PartitionView view = access.store().view(id);
+    if (!existing.contains(view.topic) && access.host().cleanable({view.topic, view.queue}))
+      existing.insert(view.topic);
+  }
 }
 
-Result<void> GracePeriod::save(FileSystem& files, std::int64_t now_ms) const {
-  protocol::Bytes bytes(kCleanerStateFixedBytes + topics.size() * sizeof(TopicId));
-  const MutableBytes body = MutableBytes(bytes).subspan(kCleanerStateCrcBytes);
-  protocol::Writer out(body);
-  out.u8(kCleanerStateVersion);
-  out.u8(static_cast<std::uint8_t>(reason));
-  out.i64(now_ms);
-  out.i64(elapsed_ms);
-  for (const TopicId& topic : topics) out.uuid(topic);
-  protocol::Writer(bytes).u32(protocol::crc32c(body));
+std::int64_t GracePeriod::now_ms() const { return ages_.now_ms() + whole_ms_between(ages_.instant(), clock_.now()); }
 
-  return replace_whole_file(files, kCleanerStatePath, bytes);
+std::int64_t GracePeriod::left_ms() const {
+  return std::max(hold_ ? grace_ms_ - hold_->elapsed_ms : 0, ages_.wait_left_ms());
+}
+
+GracePeriod::Change GracePeriod::update(AgeClock latest, std::int64_t grace_ms) {
+  grace_ms_ = grace_ms;
+  const auto existing = std::exchange(initial_topics_, std::nullopt);
+  Change change{.jump_ms = existing ? load(*existing) : 0};
+  const AgeClock before = std::exchange(ages_, std::move(latest));
+  const std::int64_t elapsed_ms = whole_ms_between(before.instant(), ages_.instant());
+  uptime_ms_ += elapsed_ms;
+  if (const std::int64_t step_ms = ages_.now_ms() - before.now_ms() - elapsed_ms; std::abs(step_ms) > kClockStepMsMax) {
+    change.jump_ms += step_ms;
+    report_jump(step_ms, false);
+  }
+  if (ages_.gap_ms() > before.gap_ms()) is_announced_ = false;
+
+  change.has_ended = ages_.gap_ms() < before.gap_ms();
+  if (hold_) hold_->elapsed_ms += elapsed_ms;
+  if (hold_ && hold_->elapsed_ms >= grace_ms) {
+    hold_.reset();
+    change.has_ended = true;
+  }
+  is_holding_ = hold_.has_value();
+  if (existing || change.jump_ms != 0 || change.has_ended || is_save_due() ||
+      ages_.state().corrections != before.state().corrections)
+    save();
+  if (change.has_ended && left_ms() == 0)
+    access_.host().report(CleanerHost::Severity::kInfo,
+                          "the grace period has ended: retention, compaction and offset expiry follow the clock");
+  return change;
+}
+
+// A missing or damaged file counts as an upgrade, which is the safe side.
+std::int64_t GracePeriod::load(const std::set<TopicId>& existing) {
+  const Result<CleanerState> saved = CleanerState::load(access_.store().relocated_files().file_system());
+  if (!existing.empty()) hold_ = saved.has_value() ? saved->hold : CleanerState::Hold{.topics = existing};
+  const std::int64_t downtime_ms = saved.has_value() ? ages_.now_ms() - saved->clock.now_ms : 0;
+  if (downtime_ms >= -kClockStepMsMax && downtime_ms <= kOrdinaryDowntimeMsMax) return 0;
+  report_jump(downtime_ms, true);
+  return downtime_ms;
+}
+
+void GracePeriod::finish() {
+  if (initial_topics_) return;
+  const protocol::Instant updated = ages_.instant();
+  ages_.advance(clock_.wall_now(), clock_.now());
+  if (hold_) hold_->elapsed_ms += whole_ms_between(updated, ages_.instant());
+  save();
+}
+
+bool GracePeriod::is_save_due() const {
+  std::int64_t waited_ms = hold_ ? hold_->elapsed_ms : INT64_MAX;
+  for (const AgeClock::Jump& jump : ages_.state().jumps) waited_ms = std::min(waited_ms, jump.waited_ms);
+  const std::int64_t interval_ms = waited_ms == INT64_MAX
+                                       ? kClockSaveIntervalMs
+                                       : std::clamp(waited_ms / 16, kWaitSaveIntervalMsMin, kWaitSaveIntervalMsMax);
+  return uptime_ms_ - saved_at_ms_ >= interval_ms;
+}
+
+// If this fails, the next start finds a longer downtime, and repeats a part of the wait.
+void GracePeriod::save() {
+  saved_at_ms_ = uptime_ms_;
+  const Result<void> saved = CleanerState{ages_.state(), hold_}.save(access_.store().relocated_files().file_system());
+  if (saved.has_error() && save_warning_.admit(1, uptime_ms_))
+    access_.host().report(CleanerHost::Severity::kWarning,
+                          "cannot write " + std::string(kCleanerStatePath) + ": " + saved.error().message());
 }
 
 void GracePeriod::restrict(const TopicId& topic, CleaningPolicy& policy) const {
-  if (!topics.contains(topic)) return;
-  policy.retention_ms = -1;
+  if (!hold_ || !hold_->topics.contains(topic)) return;
+  policy.retention_ms = policy.retention_bytes = -1;
   policy.compacts = false;
-  if (reason == Reason::kUpgrade) policy.retention_bytes = -1;
+}
+
+void GracePeriod::report_jump(std::int64_t jump_ms, bool is_at_start) {
+  const std::string length = std::to_string((std::abs(jump_ms) + 500) / 1000) + " seconds";
+  std::string text = (jump_ms > 0 ? "the clock has jumped forward by " : "the clock has jumped back by ") + length;
+  if (is_at_start)
+    text = jump_ms > 0 ? "the clock is more than a day ahead of the last run: a downtime or a clock change of " + length
+                       : "the clock is behind the last run by " + length;
+  access_.host().report(CleanerHost::Severity::kWarning, text);
+}
+
+void GracePeriod::report_cause() {
+  if (hold_)
+    access_.host().report(CleanerHost::Severity::kWarning,
+                          "retention and compaction have never run on this data directory; they are on hold for "
+                          "existing topics for another " +
+                              minutes_text(grace_ms_ - hold_->elapsed_ms) + ", and no group offsets expire. " +
+                              kGraceAdvice);
+  if (ages_.gap_ms() > 0)
+    access_.host().report(CleanerHost::Severity::kWarning,
+                          "a long downtime or a jump of the clock does not count toward the age of records, offsets "
+                          "and producers for another " +
+                              minutes_text(ages_.wait_left_ms()) +
+                              ", or less where their retention is shorter; they keep expiring by uptime. " +
+                              kGraceAdvice);
+}
+
+Result<void> GracePeriod::report(const Survey& survey, Retention& retention) {
+  if (left_ms() == 0) return protocol::ok();
+  CleanerHost& host = access_.host();
+  if (access_.disk_pressure().eager && pressure_warning_.admit(1, uptime_ms_))
+    host.report(CleanerHost::Severity::kWarning,
+                std::string("the disk is nearly full, and the grace period after ") +
+                    (hold_ ? "an upgrade or a damaged cleaner-state" : "a long downtime or a jump of the clock") +
+                    " may keep expired records for another " + minutes_text(left_ms()) + ". " + kGraceAdvice);
+  if (std::exchange(is_announced_, true)) return protocol::ok();
+  report_cause();
+  std::set<TopicId> announced;
+  for (const SurveyedPartition& partition : survey) {
+    const TopicId& topic = partition.entry.key.topic;
+    const CleaningPolicy& policy = partition.policy;
+    const bool is_held = hold_ && hold_->topics.contains(topic);
+    const bool waits = ages_.gap_ms() > 0 && policy.retention_ms >= 0;
+    if (!(is_held || waits) || announced.contains(topic) || partition.spans.empty()) continue;
+    // Tiered storage names the topics that will lose remote records.
+    if (partition.has_local_limits || partition.frees_full_disk) continue;
+    const bool expires = retention.would_expire(partition, later_by(now_ms() + 1, left_ms()));
+    TRY_DO(host.pause(0));  // a shutdown also makes the read fail
+    if (!expires && !(is_held && policy.compacts)) continue;
+    announced.insert(topic);
+    const std::string setting = expires ? "retention.ms=" + std::to_string(policy.retention_ms) +
+                                              ", retention.bytes=" + std::to_string(policy.retention_bytes)
+                                        : "cleanup.policy=compact";
+    host.report(CleanerHost::Severity::kWarning,
+                "topic " + partition.topic_name + " will lose records when the grace period ends (" + setting + ")");
+  }
+  return protocol::ok();
 }
 
 }  // namespace braid::storage

@@ -1,38 +1,71 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
+#include <optional>
 #include <set>
-#include <string_view>
 
-#include "storage/cleaner/survey/policy.h"
-#include "storage/env/file_system.h"
-#include "storage/types.h"
+#include "protocol/base/clock.h"
+#include "storage/cleaner/job/repeated_warning.h"
+#include "storage/cleaner/job/store_access.h"
+#include "storage/cleaner/limits.h"
+#include "storage/cleaner/retention/retention.h"
+#include "storage/clock/age_clock.h"
+#include "storage/clock/cleaner_state.h"
 
 namespace braid::storage {
 
-inline constexpr std::string_view kCleanerStatePath = "cleaner-state";
-
-/// Holds back the deletion of existing topics' records when the operator may not expect it. The period is counted in
-/// broker uptime, across restarts, so no change of the wall clock can end it. Format:
-/// docs/internals/formats/relocation.md.
-struct GracePeriod {
-  enum class Reason : std::uint8_t {
-    kNone,
-    kUpgrade,    // no cleaner has run on this directory: holds retention and compaction
-    kClockJump,  // the wall clock is far ahead of the last run: holds what depends on time
+/// Keeps one directory's copy of the broker's AgeClock, and its hold after an upgrade or a damaged `cleaner-state`. It
+/// saves both in that file, and tells the operator what is waiting. It is created on the lane without using the disk,
+/// and otherwise belongs to the cleaner's thread.
+class GracePeriod {
+ public:
+  /// What has happened since the previous update, or since the last run.
+  struct Change {
+    std::int64_t jump_ms = 0;  // of the wall clock
+    bool has_ended = false;    // a wait or the hold
   };
 
-  Reason reason = Reason::kNone;
-  std::int64_t elapsed_ms = 0;
-  std::set<TopicId> topics = {};
+  /// The arguments must outlive this object.
+  GracePeriod(StoreAccess& access, const protocol::Clock& clock);
 
-  /// Reads the saved state and starts a period for `existing` if there is a reason. A missing or damaged file counts as
-  /// an upgrade, which is the safe side.
-  static GracePeriod load(FileSystem& files, const std::set<TopicId>& existing, std::int64_t now_ms);
-  /// Replaces the saved state atomically.
-  Result<void> save(FileSystem& files, std::int64_t now_ms) const;
+  /// Takes a new copy of the broker's clock, and saves the state if that is due.
+  Change update(AgeClock latest, std::int64_t grace_ms);
+  /// Saves the state after the host has shut down.
+  void finish();
+  /// Logs the topics that will lose records, and a disk that is filling meanwhile. Only shutdown is returned.
+  Result<void> report(const Survey& survey, Retention& retention);
   /// Removes from a topic's policy what is on hold.
   void restrict(const TopicId& topic, CleaningPolicy& policy) const;
+
+  const AgeClock& ages() const { return ages_; }
+  /// The wall clock as of the last update, plus the uptime since. A jump is therefore never seen before ages() has it.
+  std::int64_t now_ms() const;
+  /// The uptime until the hold and all waits are over.
+  std::int64_t left_ms() const;
+  /// Any thread. Also true until the first update has found out.
+  bool is_holding() const { return is_holding_; }
+
+ private:
+  /// Returns the jump since the last run.
+  std::int64_t load(const std::set<TopicId>& existing);
+  bool is_save_due() const;
+  void save();
+  void report_jump(std::int64_t jump_ms, bool is_at_start);
+  void report_cause();
+
+  StoreAccess& access_;
+  const protocol::Clock& clock_;
+  AgeClock ages_;
+  std::optional<std::set<TopicId>> initial_topics_;  // until the first update
+  std::optional<CleanerState::Hold> hold_;
+  std::atomic<bool> is_holding_{true};
+  std::int64_t grace_ms_ = 0;
+  std::int64_t uptime_ms_ = 0;
+  std::int64_t saved_at_ms_ = 0;  // uptime
+  bool is_announced_ = false;
+  RepeatedWarning pressure_warning_{kShortfallLogIntervalMs};
+  RepeatedWarning save_warning_{kShortfallLogIntervalMs};
 };
 
 }  // namespace braid::storage

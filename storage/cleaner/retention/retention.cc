@@ -58,7 +58,7 @@ struct Retention::Search {
 Result<void> Retention::run_round(const CleanerRound& round) {
   if (round.checks.retention || round.checks.compaction)
     TRY_DO(access_.contain(mark_ages(round.survey, round.latest_ms), activity()));
-  return round.checks.retention ? expire(round.survey, round.now_ms) : protocol::ok();
+  return round.checks.retention ? expire(round) : protocol::ok();
 }
 
 void Retention::elapsed(std::int64_t duration_ms) {
@@ -127,27 +127,30 @@ Result<void> Retention::mark_ages(Survey& survey, std::int64_t now_ms) {
   });
 }
 
-Result<void> Retention::expire(Survey& survey, std::int64_t now_ms) {
+Result<void> Retention::expire(const CleanerRound& round) {
+  Survey& survey = round.survey;
   if (first_batches_.size() > 2 * survey.size()) first_batches_.clear();  // mostly of removed partitions
   std::vector<SurveyedPartition*> unfinished;
   for (SurveyedPartition& partition : survey)
     if (partition.applies_retention && (partition.policy.retention_ms >= 0 || partition.policy.retention_bytes >= 0))
       unfinished.push_back(&partition);
-  Result<void> deleted = protocol::ok();
-  while (deleted.has_value() && !unfinished.empty()) deleted = expire_once(unfinished, now_ms);
-  note_ends(survey, now_ms);
-  for (const DeletionLog::Line& line : log_.take_lines(now_ms))
+  Result<void> deleted = expire_once(unfinished, round, false);
+  while (deleted.has_value() && !unfinished.empty()) deleted = expire_once(unfinished, round, true);
+  note_ends(survey, round.now_ms);
+  for (const DeletionLog::Line& line : log_.take_lines(round.now_ms))
     access_.host().report(line.is_warning ? CleanerHost::Severity::kWarning : CleanerHost::Severity::kInfo, line.text);
   return deleted;
 }
 
-Result<void> Retention::expire_once(std::vector<SurveyedPartition*>& unfinished, std::int64_t now_ms) {
+Result<void> Retention::expire_once(std::vector<SurveyedPartition*>& unfinished, const CleanerRound& round,
+                                    bool continues_step) {
   std::deque<Search> searches;
   for (SurveyedPartition* const each : std::exchange(unfinished, {})) {
     SurveyedPartition& partition = *each;
     const auto earlier = earlier_ends_.find(partition.id);
     const Offset earlier_end = earlier != earlier_ends_.end() ? earlier->second : partition.entry.start;
-    searches.push_back({partition, Expiry(partition, now_ms, earlier_end, earlier_ms_.value_or(0))});
+    const RetentionStep step = continues_step ? RetentionStep{} : step_at_check(partition, round.seen, round.plan);
+    searches.push_back({partition, Expiry(partition, round.now_ms, step, earlier_end, earlier_ms_.value_or(0))});
   }
   for (auto next = searches.begin(); next != searches.end();) {
     std::vector<Search*> active;

@@ -23,6 +23,7 @@ class Retention final : public CleanerJob {
 
   std::string_view activity() const override { return "retention"; }
   Result<void> run_round(const CleanerRound& round) override;
+  void clock_jumped(std::int64_t /*from_ms*/, std::int64_t /*to_ms*/) override { earlier_ms_.reset(); }
   /// Adds to the allowance of measure().
   void elapsed(std::int64_t duration_ms);
   /// Finds the size of spans that were cut by DeleteRecords or before a restart. Sizes that retention.bytes depends on
@@ -44,7 +45,7 @@ class Retention final : public CleanerJob {
 
   /// Records that batches without a timestamp, or with one after `now_ms`, exist now, for the sake of a restart.
   Result<void> mark_ages(Survey& survey, std::int64_t now_ms);
-  Result<void> expire(Survey& survey, std::int64_t now_ms);
+  Result<void> expire(const CleanerRound& round);
   Result<void> measure_span(Measurement& measurement, std::vector<StoreAccess::JointScan>& scans);
   /// Continues the searches in the spans that they have reached. Returns those that have reached a further one.
   Result<std::vector<Search*>> advance(const std::vector<Search*>& searches);
@@ -54,7 +55,7 @@ class Retention final : public CleanerJob {
   /// Returns kRemains if the rest of the span has to be scanned.
   Result<Work> search_index(Search& search);
   /// Leaves in the list the partitions whose search has ended at a merged span. The deletion has split that span.
-  Result<void> expire_once(std::vector<SurveyedPartition*>& unfinished, std::int64_t now_ms);
+  Result<void> expire_once(std::vector<SurveyedPartition*>& unfinished, const CleanerRound& round, bool continues_step);
   Result<void> delete_records(std::deque<Search>& searches);
   void note_ends(const Survey& survey, std::int64_t now_ms);
 

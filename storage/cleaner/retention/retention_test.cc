@@ -26,8 +26,8 @@ TEST_P(TopicRetention, DeletesExactlyTheExpiredBatchesAndEmptiesAnIdlePartition)
   fill(1, 100, 3000, 10);
   world.clean();
   expect_contents(1, world.appended_from(1, 70));
-  world.clean(10);
-  expect_contents(1, world.appended_from(1, 71));
+  world.clean(20);
+  expect_contents(1, world.appended_from(1, 72));
   world.clean(1000);
   expect_contents(1, {});
   fill(1, 1, 10);
@@ -39,7 +39,7 @@ TEST_P(TopicRetention, NeverKeepsLessThanRetentionBytes) {
   world.create(1, CleaningPolicy{});
   fill(1, 100, 3000);
   const std::int64_t batch_bytes = world.view(1).size_bytes / 100;
-  for (const auto& [limit, start] : {std::pair{60 * batch_bytes + 1, 39}, {60 * batch_bytes, 40}, {1, 99}, {0, 100}}) {
+  for (const auto& [limit, start] : {std::pair{60 * batch_bytes + 1, 39}, {50 * batch_bytes, 50}, {1, 99}, {0, 100}}) {
     world.policies[CleanedStore::topic_id(1)].retention_bytes = limit;
     restart();
     world.clean();
@@ -76,6 +76,7 @@ TEST_P(TopicRetention, FutureAndMissingTimestampsAgeFromWhenTheyWereFirstSeen) {
 }
 
 TEST_P(TopicRetention, ClockJumpsWhileRunningDeleteNothing) {
+  world.cleaner_settings.grace_ms = kHourMs;
   for (const int topic : {1, 2}) world.create(topic, {{.retention_ms = kHourMs}});
   fill(1, 3, 10);
   world.wall_ms += kTenYearsMs;

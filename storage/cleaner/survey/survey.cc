@@ -25,6 +25,14 @@ std::int64_t SurveyedPartition::unmoved_bytes(Offset end) const {
   return bytes;
 }
 
+std::int64_t SurveyedPartition::new_horizon_ms(std::int64_t at_ms) const {
+  return later_by(stamp_ms(at_ms), std::min(policy.delete_retention_ms, INT64_MAX / 2));
+}
+
+std::int64_t SurveyedPartition::horizon_due_ms(std::int64_t horizon_ms) const {
+  return due_ms(std::max<std::int64_t>(horizon_ms, 0) - policy.delete_retention_ms, policy.delete_retention_ms);
+}
+
 bool SurveyedPartition::has_unusable_timestamps(Offset from, std::int64_t now_ms) const {
   if (from >= high_watermark) return false;
   return undated_end > from || std::ranges::any_of(spans, [&](const Span& span) {

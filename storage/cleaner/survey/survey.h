@@ -9,6 +9,8 @@
 
 #include "protocol/records/record_batch.h"
 #include "storage/cleaner/survey/policy.h"
+#include "storage/cleaner/survey/retention_step.h"
+#include "storage/clock/age_clock.h"
 #include "storage/relocation/relocation_entry.h"
 #include "storage/relocation/span.h"
 
@@ -32,7 +34,8 @@ struct SurveyedPartition {
   std::vector<Span> spans = {};  // merged outside the files that the survey lists; see ListedFiles
   /// With relocates_scattered: what the CommitLog still holds of the live records that have been relocated.
   std::vector<Span> duplicates = {};
-  Offset undated_end = {};  // after the last batch without a timestamp that was appended since startup
+  Offset undated_end = {};          // after the last batch without a timestamp that was appended since startup
+  const AgeClock* clock = nullptr;  // the cleaner's; null stands for one that has never jumped
 
   // From ArrivalTimes.
   std::vector<AgeMark> arrivals = {};
@@ -44,7 +47,23 @@ struct SurveyedPartition {
   /// About how much of the layout's own files the records from the boundary to `end` take.
   std::int64_t unmoved_bytes(Offset end) const;
   Offset dirty_begin() const { return std::max(entry.start, entry.compaction.clean_end); }
+  /// Local limits have no steps, because they do not move the log start that clients see.
+  RetentionStep step() const { return has_local_limits ? RetentionStep{} : retention_step(policy); }
   bool is_in_shared_files() const { return !spans.empty() && spans.back().log_file; }
+
+  /// These three are as in AgeClock.
+  std::int64_t due_ms(std::int64_t from_ms, std::int64_t age_ms) const {
+    return clock != nullptr ? clock->due_ms(from_ms, age_ms) : later_by(from_ms, age_ms);
+  }
+  std::int64_t cutoff_ms(std::int64_t age_ms, std::int64_t at_ms) const {
+    return clock != nullptr ? clock->cutoff_ms(age_ms, at_ms) : at_ms - age_ms;
+  }
+  std::int64_t stamp_ms(std::int64_t at_ms) const {
+    return clock != nullptr ? at_ms + clock->stamp().milliseconds - clock->now_ms() : at_ms;
+  }
+  /// The delete horizon for tombstones that compaction first sees at `at_ms`, and when a stored one is reached.
+  std::int64_t new_horizon_ms(std::int64_t at_ms) const;
+  std::int64_t horizon_due_ms(std::int64_t horizon_ms) const;
 
   /// True if committed records at or above `from` may have no timestamp, or one in the future.
   bool has_unusable_timestamps(Offset from, std::int64_t now_ms) const;
