@@ -152,13 +152,20 @@ class UpgradeFromLevel4(RollingUpgrade):
 
 
 class UpgradeFromTheLatestRelease(RollingUpgrade):
+    old_level = 7
+
+    def old_program(self):
+        return released_program("b689b7fa")
+
+    def steps(self, previous):
+        return [Fault("relocation by the previous release", lambda _cluster, _victim: self.fault_run.await_relocation(), True), *super().steps(previous)]
+
+
+class UpgradeFromLevel6(UpgradeFromTheLatestRelease):
     old_level = 6
 
     def old_program(self):
         return released_program("fab5cb60")
-
-    def steps(self, previous):
-        return [Fault("relocation by the previous release", lambda _cluster, _victim: self.fault_run.await_relocation(), True), *super().steps(previous)]
 
     def test_probes_begin_at_the_new_level(self):
         """The previous release would take the sender of an ApiVersions request for a client, and audit its transaction markers."""
