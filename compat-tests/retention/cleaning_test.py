@@ -107,6 +107,21 @@ class Cleaning(unittest.TestCase):
             self.assertEqual(client.committed("g", "t", [0]), {0: 4})
             self.assertEqual((size_of(client, "t"), produce(client, "t", 0).offset), (0, 10))
 
+    def test_a_group_that_is_reset_to_the_earliest_offset_replays_all_records_until_the_next_step(self):
+        week_ms, minute_ms = 7 * 24 * 3_600_000, 60_000
+        with Broker(self.settings) as broker, GroupClient(broker.port) as client:
+            create_topic(broker.port, "t", 1, [("retention.ms", str(week_ms))])
+            for index in range(20):
+                produce(client, "t", 0, batch=record_batch(timestamp=NOW_MS - week_ms + (30 + 60 * index) * minute_ms))
+            reset = run("group", "reset-offsets", "g", "--topic", "t", "--to-earliest", "--execute", "--bootstrap-server", f"127.0.0.1:{broker.port}")
+            self.assertEqual(reset.returncode, 0, reset.stderr)
+            # A lower retention stands for the passing of time. A step is about ten hours.
+            self.assertEqual(alter(client, TOPIC, "t", "retention.ms", str(week_ms - 9 * 60 * minute_ms)), 0)
+            await_rounds(broker)
+            self.assertEqual((client.committed("g", "t", [0]), list(batches_of(client, "t"))), ({0: 0}, list(range(20))))
+            self.assertEqual(alter(client, TOPIC, "t", "retention.ms", str(week_ms - 11 * 60 * minute_ms)), 0)
+            eventually(lambda: offset_at(client, "t", EARLIEST) == 11, "a step over all expired records")
+
     def test_a_broker_wide_retention_of_zero_is_rejected(self):
         with Broker(self.settings) as broker, GroupClient(broker.port) as client:
             self.assertEqual(alter(client, BROKER, "", "log.retention.ms", "0"), INVALID_REQUEST)

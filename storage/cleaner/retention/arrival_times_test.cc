@@ -61,8 +61,9 @@ TEST_P(OddTimestamps, AnUndatedRecordDoesNotTakeTheAgeOfItsNeighbours) {
   expect_contents(1, world.appended_from(1, 1));
   expect_contents(2, world.appended[2]);
   world.clean(2);
-  expect_contents(1, {});
   expect_contents(2, world.latest(2, true));
+  world.clean(kHourMs / 16);
+  expect_contents(1, {});
 }
 
 TEST_P(OddTimestamps, AStreamOfThemExpiresOnTime) {
@@ -75,7 +76,7 @@ TEST_P(OddTimestamps, AStreamOfThemExpiresOnTime) {
     for (const int topic : {1, 2, 3}) {
       const std::int64_t kept = minute - world.view(topic).start.value;
       ASSERT_GE(kept, std::min<std::int64_t>(minute, 200)) << "topic " << topic;
-      ASSERT_LE(kept, 215) << "topic " << topic;
+      ASSERT_LE(kept, 215 + 200 / 16) << "topic " << topic;
     }
   }
 }

@@ -180,7 +180,7 @@ TEST_P(TopicRetention, WarnsOfRecordsThatHadExpiredWhenTheyArrived) {
   world.clean();
   world.append(1, {{"k", "backfill", world.wall_ms - 48 * kHourMs}});
   world.append(2, {{"k", "late", world.wall_ms - 23 * kHourMs}});
-  world.clean(2 * kHourMs);
+  world.clean(3 * kHourMs);
   EXPECT_NE(world.messages.find("topic t1 because of retention.ms=86400000: offsets 0 to 0 of partition 0. Some of "
                                 "these records had already expired when they arrived"),
             std::string::npos)
