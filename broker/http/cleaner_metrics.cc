@@ -62,11 +62,13 @@ void add_cleaner(const MetricsSnapshot& snapshot, MetricFamilies& page) {
   page.gauge("braid_cleaner_overdue_bytes", "deleted bytes that should have left the disk by their topic's segment.ms")
       .add(snapshot.cleaner->overdue_log_bytes + snapshot.cleaner->overdue_segment_bytes);
   page.counter("braid_cleaner_compactions_total", "completed compaction passes").add(counters.compactions);
+  page.gauge("braid_cleaner_compaction_blocked_partitions", "partitions whose compaction waits at damaged records")
+      .add(snapshot.cleaner->blocked_compactions);
   page.counter("braid_cleaner_compaction_written_bytes_total", "bytes written by compaction")
       .add(counters.compaction_written_bytes);
   page.counter("braid_cleaner_shrinking_written_bytes_total", "bytes copied to erase deleted records from segments")
       .add(counters.shrinking_written_bytes);
-  page.gauge("braid_cleaner_grace_seconds", "time left until retention and compaction apply to all topics")
+  page.gauge("braid_cleaner_grace_seconds", "uptime left in the grace period after a clock gap or an upgrade")
       .add(snapshot.cleaner->grace_left_ms / 1000);
   if (snapshot.detail != MetricsDetail::kBroker) add_space(snapshot.cleaner->space, page);
   if (snapshot.detail == MetricsDetail::kPartitions) add_log_files(snapshot, page);

@@ -50,6 +50,7 @@ std::shared_ptr<const storage::CleanerStatus> with_status(storage::CleanerStatus
          {&Use::live_bytes, &Use::relocated_bytes, &Use::dead_bytes, &Use::pinned_bytes})
       total.space.topics[topic].*bytes += use.*bytes;
   total.space.files.clear();
+  total.blocked_compactions += more.blocked_compactions;
   total.backlog_bytes += more.backlog_bytes;
   total.overdue_log_bytes += more.overdue_log_bytes;
   total.overdue_segment_bytes += more.overdue_segment_bytes;

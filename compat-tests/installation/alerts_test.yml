@@ -204,6 +204,17 @@ tests:
             exp_annotations: {summary: "Retention or compaction fails on b1, so its disk may fill up."}
   - interval: 1m
     input_series:
+      - series: braid_cleaner_compaction_blocked_partitions{job="braid", instance="b1"}
+        values: 0+0x19 1+0x20
+    alert_rule_test:
+      - {alertname: BraidCompactionBlocked, eval_time: 24m}
+      - alertname: BraidCompactionBlocked
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: b1, job: braid}
+            exp_annotations: {summary: "Compaction on b1 is blocked by damaged records, so a partition keeps growing. The broker's log gives the commands that resume it."}
+  - interval: 1m
+    input_series:
       - series: braid_cleaner_relocation_backlog_bytes{job="braid", instance="b1"}
         values: 50000000+0x19 2000000000+0x70
     alert_rule_test:

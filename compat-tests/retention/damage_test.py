@@ -13,6 +13,7 @@ from harness.broker import Broker, eventually, run
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
 from harness.cluster_calls import await_isr, create
+from harness.http_pages import ON, scrape
 from harness.tagged_batches import Row, encode
 from harness.transaction_calls import Session
 
@@ -117,6 +118,47 @@ class SingleBroker(unittest.TestCase):
         self.assertEqual(self.session.committed("billing", "orders"), 8)
         self.type(delete_records)
         self.assertEqual(self.offsets(), list(range(8, 12)))
+
+
+class BlockedCompaction(unittest.TestCase):
+    def damage_and_resume(self, layout, log_files):
+        def produce(*values):
+            for topic in topics:
+                for value in values:
+                    self.assertEqual(Admin(broker.port).produce(topic, (0,), encode([Row("key", {}, value=value)])), {0})
+
+        def await_blocked(count):
+            eventually(lambda: scrape(broker).sum("braid_cleaner_compaction_blocked_partitions") == count, f"{count} blocked partitions")
+
+        data, topics = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-"))), ("orders", "-dash", "deleted")
+        settings = {**SETTINGS, **ON, "log.dirs": data, "storage.layout": layout}
+        with Broker(settings | {"log.cleaner.enable": "false"}) as broker:
+            for topic in topics:
+                self.assertEqual(Admin(broker.port).create(topic, 1, configs={"cleanup.policy": "compact", "max.compaction.lag.ms": 1}), 0)
+            produce(b"first", b"to be damaged", b"v" * 10_000, b"intact")
+            self.assertEqual(broker.stop(), 0)
+        for path in data.glob(log_files):
+            path.write_bytes(path.read_bytes().replace(b"to be damaged", b"it is damaged"))
+
+        with Broker(settings) as broker, contextlib.closing(Session(broker.port)) as session:
+            eventually(lambda: all(f"compaction of {topic}-0" in broker.log() for topic in topics), "a line for each partition")
+            await_blocked(3)
+            self.assertEqual(Admin(broker.port).delete("deleted"), 0)
+            await_blocked(2)
+            for topic in topics[:2]:
+                line, = broker.logged(f"compaction of {topic}-0 is blocked at offset 1")
+                self.assertIn("deletes all of the partition's records below offset 2, also the intact ones", line)
+                for command in re.findall("`braid (.*?)`", line):
+                    done = run(*shlex.split(command), environment={"BRAID_BOOTSTRAP_SERVER": f"127.0.0.1:{broker.port}"})
+                    self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+            await_blocked(0)
+            eventually(lambda: all(session.values(topic) == ["intact"] for topic in topics[:2]), "the compaction")
+
+    def test_the_logged_commands_resume_it_in_the_commit_log(self):
+        self.damage_and_resume("commitlog", "shard-0/commitlog/" + "0" * 20)
+
+    def test_the_logged_commands_resume_it_in_the_log_per_partition(self):
+        self.damage_and_resume("partition", "shard-0/*-0/*.log")
 
 
 @unittest.skipUnless(shutil.which("etcd"), "needs etcd")

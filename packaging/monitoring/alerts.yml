@@ -103,6 +103,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Retention or compaction fails on {{ $labels.instance }}, so its disk may fill up."
+      - alert: BraidCompactionBlocked
+        expr: braid_cleaner_compaction_blocked_partitions{job="braid"} > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Compaction on {{ $labels.instance }} is blocked by damaged records, so a partition keeps growing. The broker's log gives the commands that resume it."
       - alert: BraidRelocationBacklog
         expr: braid_cleaner_relocation_backlog_bytes{job="braid"} > 2^30
         for: 1h

@@ -6,6 +6,7 @@
 namespace braid::storage {
 
 Result<void> CompactionJob::run_round(const CleanerRound& round) {
+  if (!round.settings.compaction_enabled) cancel();
   if (!round.checks.compaction || !round.settings.compaction_enabled) return protocol::ok();
   queue_.clear();
   access_.blocked_compactions().keep_compacted(round.survey);
@@ -33,7 +34,7 @@ void CompactionJob::cancel() {
 Result<void> CompactionJob::step(std::int64_t now_ms) {
   do {
     if (!partition_) partition_ = queue_.take();
-    if (access_.is_shrinking(partition_->entry.key)) {  // both would write files of the next generation
+    if (pass_ == nullptr && access_.is_replacing(partition_->entry.key)) {  // a segment is being shrunk
       drop_partition();
       continue;
     }
@@ -57,12 +58,7 @@ Result<Work> CompactionJob::check(std::int64_t now_ms) {
 }
 
 Result<Work> CompactionJob::compact(std::int64_t now_ms) {
-  bool is_current = false;
-  const auto refresh = [&] {
-    is_current = access_.is_current(*partition_);
-    if (is_current) access_.refresh(*partition_);
-  };
-  TRY_DO(access_.host().on_lane(refresh));
+  TRY(const bool is_current, access_.refresh_if_current(*partition_));
   if (!is_current) return Work::kDone;
   if (pass_ == nullptr) {
     options_.begin = std::max(options_.begin, partition_->entry.start);
@@ -74,14 +70,6 @@ Result<Work> CompactionJob::compact(std::int64_t now_ms) {
   options_.begin = std::max(pass_->next_begin(), partition_->entry.start);
   pass_ = nullptr;
   return done_if(options_.begin >= *due_end_);
-}
-
-Result<void> CompactionJob::drop_outdated() {
-  if (!partition_) return protocol::ok();
-  bool is_current = false;
-  TRY_DO(access_.host().on_lane([&] { is_current = access_.is_current(*partition_); }));
-  if (!is_current) drop_partition();
-  return protocol::ok();
 }
 
 std::optional<PartitionId> CompactionJob::moved_partition() const {

@@ -26,17 +26,21 @@ Result<Offset> find_end_of_damage(StoreAccess& access, const SurveyedPartition& 
 
 /// Only a topic with `delete` in its cleanup.policy allows the deletion, and adding that must not start retention.
 std::string advise_unblocking(const SurveyedPartition& partition, Offset resume) {
-  const std::string& topic = partition.topic_name;
-  const std::string advice =
-      "If no replica or backup has the records, let compaction continue with "
-      "`braid topic delete-records " +
-      topic + " --partition " + std::to_string(partition.entry.key.queue.value) + " --before-offset " +
-      std::to_string(resume.value) + " --execute`, which also deletes the intact records before them";
-  const bool has_retention = partition.configured.retention_ms >= 0 || partition.configured.retention_bytes >= 0;
-  return advice + (has_retention ? ""
-                                 : ". Allow the deletion first with `braid topic alter " + topic +
-                                       " --config cleanup.policy=compact,delete --config retention.ms=-1"
-                                       " --config retention.bytes=-1`");
+  const auto command = [&topic = partition.topic_name](const std::string& verb, const std::string& options) {
+    return "`braid topic " + verb + " " + (topic.starts_with('-') ? options + " -- " + topic : topic + " " + options) +
+           "`";
+  };
+  const std::string offset = std::to_string(resume.value);
+  std::string advice = "If no replica or backup has the records, resume compaction with ";
+  if (partition.configured.retention_ms < 0 && partition.configured.retention_bytes < 0)
+    advice += command("alter",
+                      "--config cleanup.policy=compact,delete --config retention.ms=-1 --config retention.bytes=-1") +
+              " and then ";
+  return advice +
+         command("delete-records", "--partition " + std::to_string(partition.entry.key.queue.value) +
+                                       " --before-offset " + offset + " --execute") +
+         ". That deletes all of the partition's records below offset " + offset +
+         ", also the intact ones, so every key without a later record is lost";
 }
 
 }  // namespace
@@ -58,6 +62,8 @@ Result<std::optional<Offset>> scan_for_compaction(StoreAccess& access, const Sur
 }
 
 Result<void> report_blocked_compaction(StoreAccess& access, const SurveyedPartition& partition, Offset damaged) {
+  ++access.counters().errors;
+  if (access.blocked_compactions().is_recent(partition.id, damaged)) return make_error_code(StorageErrc::not_yet);
   std::string cause = make_error_code(StorageErrc::corrupt).message();
   if (const std::optional<FilePosition> damage = access.store().find_damage(partition.id, damaged))
     cause += " in " + damage->path + " at position " + std::to_string(damage->position);
@@ -65,10 +71,10 @@ Result<void> report_blocked_compaction(StoreAccess& access, const SurveyedPartit
   if (!resume) {
     TRY(resume, find_end_of_damage(access, partition, damaged));
   }
-  ++access.counters().errors;
-  access.host().report(CleanerHost::Severity::kError, "compaction of " + partition.name() +
-                                                          " failed and will be retried: " + cause + ". " +
-                                                          advise_unblocking(partition, *resume));
+  access.blocked_compactions().note(partition.id, damaged);
+  access.host().report(CleanerHost::Severity::kAlert,
+                       "compaction of " + partition.name() + " is blocked at offset " + std::to_string(damaged.value) +
+                           ", so the partition keeps growing: " + cause + ". " + advise_unblocking(partition, *resume));
   return make_error_code(StorageErrc::not_yet);
 }
 

@@ -11,7 +11,7 @@ namespace braid::storage {
 Result<std::optional<Offset>> scan_for_compaction(StoreAccess& access, const SurveyedPartition& partition, Offset from,
                                                   Offset end, const StoreAccess::Visitor& visit);
 
-/// Logs the read from `damaged` that has just failed, with the commands that let compaction continue. Always fails:
+/// Counts the partition as blocked at `damaged`, and logs the commands that let compaction continue. Always fails:
 /// with not_yet, which the callers do not log again.
 Result<void> report_blocked_compaction(StoreAccess& access, const SurveyedPartition& partition, Offset damaged);
 

@@ -65,6 +65,8 @@ class StoreAccess {
   bool is_current(const SurveyedPartition& partition) const;
   /// On the lane. Brings the entry and the spans up to date.
   void refresh(SurveyedPartition& partition) const;
+  /// Refreshes the partition if it is current, and returns whether it is.
+  Result<bool> refresh_if_current(SurveyedPartition& partition);
   /// On the lane. For one of the partition's spans; null if that is gone.
   std::unique_ptr<SpanIndex> open_index(const SurveyedPartition& partition, const Span& span) const {
     return exists(partition) ? store_.index_of(partition.id, partition.entry, span) : nullptr;
@@ -121,11 +123,16 @@ class StoreAccess {
   bool sweep_later(const PartitionKey& key) { return unswept_.insert(key).second; }
   /// Everything that was written since sweep_later() returned true has been committed.
   void skip_sweep(const PartitionKey& key) { unswept_.erase(key); }
-  /// The partition has uncommitted files that are needed beyond this step. It is swept only afterwards.
-  void set_writing(const std::optional<PartitionKey>& key);
-  /// The same for the partition of which a segment is being shrunk.
-  void set_shrinking(const std::optional<PartitionKey>& key);
-  bool is_shrinking(const PartitionKey& key) const { return shrinking_ == key; }
+  /// For SegmentReplacement, whose uncommitted files are needed beyond one step. The partition is swept only
+  /// afterwards.
+  void begin_replacement(const PartitionKey& key) {
+    replacing_.insert(key);
+    sweep_later(key);
+  }
+  void end_replacement(const PartitionKey& key) { replacing_.erase(key); }
+  bool is_replacing(const PartitionKey& key) const { return replacing_.contains(key); }
+  /// Continues the segments of `entry`, which must outlive the result.
+  RelocatedWriter open_writer(const SurveyedPartition& partition, const RelocationEntry& entry, SegmentRolling rolling);
   const SegmentBudget& segment_budget() const { return segment_budget_; }
   void set_segment_budget(const SegmentBudget& budget) { segment_budget_ = budget; }
   /// Deletes the segment files that no durable catalog entry lists, and reports listed ones that are lost.
@@ -141,8 +148,7 @@ class StoreAccess {
   CleanerCounters counters_;
   BlockedCompactions blocked_compactions_{clock_};
   std::set<PartitionKey> unswept_;
-  std::optional<PartitionKey> writing_;
-  std::optional<PartitionKey> shrinking_;
+  std::set<PartitionKey> replacing_;
   SegmentBudget segment_budget_;
   ListedFiles listed_;
   std::int64_t surveyed_spans_max_ = 0;

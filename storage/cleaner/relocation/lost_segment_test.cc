@@ -202,12 +202,13 @@ class DamagedCompaction : public BesideALostSegment {
     });
     world.clean(10, 3);  // erasure may relocate the new records
     writes = 0;
-    world.messages.clear();
     world.clean(10, 3);
     disk.observe({});
     EXPECT_EQ(writes, 0);
+    EXPECT_EQ(world.cleaner->status()->blocked_compactions, 1);
+    EXPECT_EQ(world.messages.find("is blocked"), world.messages.rfind("is blocked"));
     const std::string line =
-        world.messages.substr(std::min(world.messages.find("compaction of"), world.messages.size()));
+        world.messages.substr(std::min(world.messages.find("compaction of t1-0 is blocked"), world.messages.size()));
     for (const std::string& command :
          {"`braid topic delete-records t1 --partition 0 --before-offset " + std::to_string(resume) + " --execute`",
           std::string("`braid topic alter t1 --config cleanup.policy=compact,delete --config retention.ms=-1")})
@@ -215,6 +216,7 @@ class DamagedCompaction : public BesideALostSegment {
 
     trim(kDamaged, resume);
     world.clean(10, 2);
+    EXPECT_EQ(world.cleaner->status()->blocked_compactions, 0);
     RecordsByOffset expected = world.latest(kDamaged, true);
     expected.erase(expected.begin(), expected.lower_bound(resume));
     EXPECT_EQ(world.consume(kDamaged), expected);
