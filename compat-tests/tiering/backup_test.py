@@ -20,9 +20,10 @@ import unittest
 from harness.broker import Broker, eventually, run
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
+from harness.partition_calls import delete_records
 from harness.records_on_the_wire import record_batch
 from harness.server_process import HOST, pause_process
-from harness.tiered_topics import TIERED, await_remote_only, bucket_files, remote, tiering_settings
+from harness.tiered_topics import TIERED, await_remote_only, bucket_files, remote, special_offsets, tiering_settings
 from harness.transaction_calls import Producer, Session
 
 FIXTURES = pathlib.Path(__file__).with_name("fixtures")
@@ -182,6 +183,58 @@ class Backups(unittest.TestCase):
         await_remote_only(broker.port, "t")
         self.assertEqual((read(broker.port, "t"), len(later)), ("abCDE", 1))
         self.assertEqual(remote(broker.port, "verify", "--from", CLUSTER)[1]["problems"], [])
+
+    def test_a_missing_later_upload_stops_the_adoption_and_the_named_restore_saves_the_rest(self):
+        with Broker(settings_in(self.root)) as broker:
+            upload(broker.port, "t", "a")
+            self.assertEqual(broker.stop(), 0)
+            subprocess.run(["cp", "-a", "--sparse=always", self.root / "data", self.root / "backup"], check=True)
+        with Broker(settings_in(self.root)) as broker:
+            for value in ("b", "lost", "c"):
+                upload(broker.port, "t", [value])
+        lost, = [path for path in bucket_files(self.root / "bucket") if path.suffix == ".records" and b"lost" in path.read_bytes()]
+        lost.unlink()
+        with Broker(settings_in(self.root, copy="backup")) as broker, Broker(tiering_settings(self.root / "bucket")) as other:
+            refusal = run("remote", "adopt", "-b", f"{HOST}:{broker.port}")
+            self.assertEqual(refusal.returncode, 1)
+            self.assertIn("the upload of offsets 2 to 2 is missing", refusal.stdout)
+            self.run_suggestion(other.port, refusal, "to save the conflicting records")
+            delete_records(other.port, "t", 3)  # consumers stop at the gap
+            self.assertEqual(read(other.port, "t"), "c")
+
+    def test_discarding_stops_if_another_broker_may_have_the_only_copy_of_some_records(self):
+        def objects():
+            return {path for path in bucket_files(self.root / "bucket") if path.suffix in (".records", ".manifest")}
+
+        def upload_and_keep(value, end):
+            eventually(lambda: Admin(leader.port).produce("t", batch=record_batch(1, value)) == {0}, "a leader")
+            with contextlib.closing(Session(leader.port)) as session:
+                eventually(lambda: special_offsets(session, "t")[3] == end - 1, "the upload")
+
+        with Cluster(1, settings_in(self.root)) as cluster:
+            leader = cluster.brokers[1]
+            eventually(lambda: Admin(leader.port).create("t", configs=TIERED | {"local.retention.bytes": -2}) == 0, "feature level 4")
+            upload_and_keep(b"a", 1)
+            self.assertEqual(leader.stop(), 0)
+            subprocess.run(["cp", "-a", "--sparse=always", self.root / "data", self.root / "backup"], check=True)
+            of_backup = objects()
+            leader.start()
+            upload_and_keep(b"b", 2)
+            delete_records(leader.port, "t", 1)
+            eventually(lambda: not of_backup & objects(), "the deletion of the first upload")
+            self.assertEqual(leader.stop(), 0)
+            leader.settings.update(settings_in(self.root, copy="backup") | {"cluster.etcd.prefix": "/restored"})
+            self.assertEqual(leader.run("restore-metadata").returncode, 0)
+            leader.start()
+            other = cluster.add_broker(settings_in(self.root, copy="other") | {"cluster.etcd.prefix": "/restored"})
+            eventually(lambda: "braid remote adopt" in leader.log(), "the error in the log")
+            before = objects()
+            code, report = remote(other.port, "adopt", "--discard", "all")
+            self.assertEqual((code, objects()), (1, before))
+            self.assertIn("another broker", report["uploads"][0]["reason"])
+            self.assertIn("braid remote restore", " ".join(report["problems"]))
+            eventually(lambda: remote(leader.port, "adopt", "--discard", "all")[0] == 0, "the adoption on the leader")
+            self.assertEqual(read(leader.port, "t"), "a")
 
     def test_a_cluster_on_older_metadata_names_the_later_uploads_and_keeps_its_own_records_when_it_discards_them(self):
         with Cluster(1, settings_in(self.root)) as cluster:

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -14,6 +15,7 @@
 #include "broker/logging/log.h"
 #include "broker/metadata/tiering_records.h"
 #include "broker/mirror/status/finding.h"
+#include "broker/tiering/admin/discarded_uploads.h"
 #include "broker/tiering/admin/later_uploads.h"
 #include "broker/tiering/admin/limits.h"
 #include "broker/tiering/admin/unsaved_uploads.h"
@@ -31,6 +33,7 @@ enum class AdoptionAction : std::uint8_t { kContinue, kDiscard, kRefuse };
 struct AdoptionStep {
   LaterUploads uploads;
   AdoptionAction action = AdoptionAction::kRefuse;
+  std::optional<DiscardPlan> discard = {};    // if the partition is one of this cluster
   std::optional<RemotePartition> state = {};  // to commit
 };
 
@@ -93,6 +96,7 @@ class Adoption {
     TRY_DO(survey());
     if (image_->tiering->store.id.unset() && steps_.empty())
       return Failure{"this cluster has no tiered topics, so there is nothing to adopt"};
+    TRY_DO(for_each_step("checking", [this](AdoptionStep& step) { return plan_step(step); }));
     report_.tables["url"] = job_.store.url();
     report_.table("adopted_writers");
     boost::json::array& rows = report_.table("uploads");
@@ -101,7 +105,7 @@ class Adoption {
     add_other_losses();
     if (!report_.problems.empty()) return std::move(report_);
     if (!job_.request.is_dry_run) {
-      TRY_DO(prepare_states());
+      TRY_DO(for_each_step("adopting", [this](AdoptionStep& step) { return prepare_state(step); }));
       TRY_DO(commit_states());
       log_discarded();
     }
@@ -192,7 +196,7 @@ class Adoption {
                     uploads.name, uploads.own.index, uploads.missing_end->value, advice));
   }
 
-  /// See supersede_uploads().
+  /// See plan_discard().
   void note_deleted_objects(const LaterUploads& uploads) {
     const storage::Offset end = std::min(uploads.later.start, uploads.own.end);
     if (uploads.has_own_manifest || end <= uploads.own.start) return;
@@ -221,6 +225,10 @@ class Adoption {
 
   std::string restore_command(const std::set<std::string>& topics) const {
     std::string command = "braid remote restore --from " + shell_word(job_.cluster_id);
+    const auto lacks_objects = [&](const AdoptionStep& step) {
+      return (step.uploads.has_lost_objects || step.uploads.missing_end) && topics.contains(step.uploads.name);
+    };
+    if (std::ranges::any_of(steps_, lacks_objects)) command += " --skip-lost";
     if (topics.size() > kTopicsInPrintedCommandMax) return command + " --all";
     if (topics.begin()->starts_with('-')) command += " --";
     for (const std::string& topic : topics) command += " " + topic;
@@ -230,6 +238,7 @@ class Adoption {
   void explain_refusal() {
     std::set<std::string> here;
     std::set<std::string> elsewhere;
+    std::set<std::string> outranked;
     std::map<std::string, std::int32_t> counts;
     for (const AdoptionStep& step : steps_) {
       const LaterUploads& uploads = step.uploads;
@@ -238,6 +247,8 @@ class Adoption {
         counts[uploads.name] = uploads.own.index + 1;
       } else if (uploads.later.manifest.sequence > uploads.own.manifest.sequence) {
         (uploads.relation == UploadRelation::kMissingTopic ? here : elsewhere).insert(uploads.name);
+      } else {
+        outranked.insert(uploads.name);
       }
     }
     std::vector<std::string>& problems = report_.problems;
@@ -250,7 +261,14 @@ class Adoption {
       problems.push_back(
           fmt::format("to save the conflicting records, run `{}` on a new broker with the same remote.storage.url",
                       restore_command(elsewhere)));
-    problems.emplace_back("then repeat this command. With `--discard conflicting`, it deletes what still conflicts");
+    if (!outranked.empty())
+      problems.push_back(
+          fmt::format("`{}` on a new broker saves only the newest uploads, which may be this cluster's own",
+                      restore_command(outranked)));
+    problems.emplace_back(
+        job_.request.discard == RemoteRequest::Discard::kNothing
+            ? "then repeat this command. With `--discard conflicting`, it deletes what still conflicts"
+            : "`--discard` cannot resolve these conflicts; the reason of each says how to continue");
   }
 
   /// Each refuses the adoption, unless the request discards.
@@ -266,7 +284,8 @@ class Adoption {
       lines.push_back(
           fmt::format("this store lacks the remote records of {} partitions, such as {}. Where the local log lacks "
                       "them too, uploads stay stopped. Correct remote.storage.url, copy the objects here, or delete "
-                      "those records. `braid remote verify` names all partitions",
+                      "those records. `braid remote verify` names all partitions, and `braid remote restore` on a new "
+                      "broker saves what this store has",
                       unlisted_.size(), unlisted_.front()));
     if (!report_.problems.empty() && !has_action(AdoptionAction::kRefuse))
       report_.problems.emplace_back("nothing was adopted; `--discard conflicting` accepts this");
@@ -284,12 +303,24 @@ class Adoption {
     }
   }
 
+  /// All steps are planned before the first one changes anything.
+  ObjectResult<> plan_step(AdoptionStep& step) const {
+    const UploadRelation relation = step.uploads.relation;
+    const bool is_own = relation == UploadRelation::kContinues || relation == UploadRelation::kConflicts;
+    if (step.action != AdoptionAction::kDiscard || !is_own) return {};
+    TRY(step.discard, plan_discard(job_, step.uploads));
+    if (step.discard->obstacle.empty()) return {};
+    step.action = AdoptionAction::kRefuse;
+    step.uploads.reason = step.discard->obstacle;
+    return {};
+  }
+
   ObjectResult<> prepare_state(AdoptionStep& step) const {
     const LaterUploads& uploads = step.uploads;
     if (step.action == AdoptionAction::kContinue) {
       step.state = continued_state(uploads);
-    } else if (uploads.relation == UploadRelation::kContinues || uploads.relation == UploadRelation::kConflicts) {
-      TRY(step.state, supersede_uploads(job_, uploads));
+    } else if (step.discard) {
+      TRY(step.state, supersede_uploads(job_, uploads, *step.discard));
     } else if (uploads.relation == UploadRelation::kMissingPartition) {
       // No leader would sweep this folder, and its manifests would outrank those of a partition that is added later.
       TRY(const ObjectPage page, list_objects(job_.store, {.prefix = uploads.folder}, kRemoteJobListedKeysMax));
@@ -301,11 +332,11 @@ class Adoption {
     return {};
   }
 
-  Outcome<> prepare_states() {
-    job_.progress.begin_stage("adopting", std::ssize(steps_));
+  Outcome<> for_each_step(const char* stage, const std::function<ObjectResult<>(AdoptionStep&)>& work) {
+    job_.progress.begin_stage(stage, std::ssize(steps_));
     std::vector<ObjectResult<>> results(steps_.size());
     for_each_on_threads(steps_.size(), job_.threads, [&](std::size_t number) {
-      results[number] = prepare_state(steps_[number]);
+      results[number] = work(steps_[number]);
       ++job_.progress.partitions_done;
     });
     for (const ObjectResult<>& result : results)

@@ -81,6 +81,51 @@ TEST_P(AdoptionOfLostObjects, ALogIsNotRestartedWhileItHasTheOnlyCopyOfARecord) 
   EXPECT_TRUE(mentions(adopt(), R"("start_offset":3,"end_offset":5,"action":"continue")"));
 }
 
+TEST_P(AdoptionOfLostObjects, AMissingOrDamagedLaterUploadStopsTheAdoption) {
+  back_up_u(1);
+  upload_to_u(3);
+  const std::vector<std::string> keys{key_of_u(1), key_of_u(2), key_of_u(3)};
+  tiered.restart_on_backup();
+  ASSERT_TRUE(stops());
+  const auto expect_refusal = [&](const std::string& key) {
+    for (const RemoteResponse& response : {dry_run(), adopt()}) {
+      EXPECT_TRUE(mentions(response, key));
+      EXPECT_TRUE(mentions(response, "braid remote restore --from " + cluster_id() + " --skip-lost u`"));
+    }
+    EXPECT_EQ(tiered.remote("u").end.value, 1);
+  };
+  for (const std::string& key : keys) {
+    const protocol::Bytes content = tiered.bucket().find(key).value();
+    tiered.bucket().erase(key);
+    expect_refusal(key);
+    protocol::Bytes damaged = content;
+    damaged.front() = ~damaged.front();
+    tiered.bucket().set(key, damaged);
+    expect_refusal(key);
+    tiered.bucket().set(key, content);
+  }
+  EXPECT_TRUE(mentions(adopt(), R"("start_offset":1,"end_offset":4,"action":"continue")"));
+}
+
+TEST_P(AdoptionOfLostObjects, APartitionWhoseUploadsCannotBeDiscardedLeavesAllOthersUnchanged) {
+  back_up_u(2);
+  const std::string last = key_of_u(1);
+  upload_to_u(3);
+  upload_separately(2);
+  tiered.restart_on_backup();
+  ASSERT_TRUE(stops());
+  MemoryObjectStore store(std::shared_ptr<MemoryBucket>(std::shared_ptr<void>(), &tiered.bucket()));
+  const std::vector<UploadId> of_u = *list_manifests(store, tiered.folder("u"));
+  for (const UploadId& manifest : of_u) tiered.bucket().erase(manifest_key(tiered.folder("u"), manifest));
+  tiered.bucket().erase(last);
+  const std::vector<UploadId> of_t = *list_manifests(store, tiered.folder());
+  for (const RemoteResponse& response : {dry_run(Discard::kAll), adopt(Discard::kAll)}) {
+    EXPECT_TRUE(mentions(response, "delete the records below offset 2"));
+    EXPECT_TRUE(mentions(response, "braid remote restore"));
+  }
+  EXPECT_EQ(*list_manifests(store, tiered.folder()), of_t);
+}
+
 TEST_P(AdoptionOfLostObjects, AGapAboveTheLocalRecordsIsNoConflict) {
   back_up_u(3);
   upload_to_u(3);

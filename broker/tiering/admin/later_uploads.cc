@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/config/value.h"
 #include "broker/metadata/tiering_records.h"
 #include "broker/partition/remote/commit_rules.h"
 #include "broker/tiering/admin/limits.h"
@@ -21,7 +22,6 @@
 #include "broker/tiering/service/log_comparison.h"
 #include "broker/tiering/service/rollback_detection.h"
 #include "protocol/records/record_batch.h"
-#include "protocol/wire/reader.h"
 
 namespace braid::broker {
 namespace {
@@ -181,6 +181,29 @@ ObjectResult<std::string> check_objects_of_local_records(const RemoteJob& job, c
   return lost_end > begin ? lost_objects_reason(lost_end) : std::string();
 }
 
+/// Consumers could not pass a later upload that is missing or damaged. Returns the first such error, or nothing.
+ObjectResult<std::string> check_later_objects(const RemoteJob& job, const MetadataImage& image,
+                                              const std::vector<ManifestEntry>& objects, const LaterUploads& uploads) {
+  const bool verifies_records = parse_boolean(image.broker->text("remote.storage.verify.records")).value_or(true);
+  const storage::Offset begin =
+      std::max({uploads.first, uploads.local_end, uploads.missing_end.value_or(uploads.first)});
+  const auto verify = [&](const ManifestEntry& object) -> ObjectResult<> {
+    const std::string key = key_in_folder(uploads.folder, object.name());
+    if (verifies_records) return verify_object(job.store, key, object.summary());
+    TRY_DO(load_object_index(job.store, key, object.summary()));
+    return {};
+  };
+  for (const ManifestEntry& object : objects) {
+    if (object.end <= begin) continue;
+    const ObjectResult<> read = verify(object);
+    if (read.has_value()) continue;
+    if (!is_object_loss(read.error())) return read.error();
+    return fmt::format("the upload of offsets {} to {} is missing or damaged: {}", object.begin.value,
+                       object.end.value - 1, read.error().message);
+  }
+  return std::string();
+}
+
 /// Retention in a full bucket deletes the first objects without storing a new manifest.
 ObjectResult<> note_missing_first_objects(const RemoteJob& job, LaterUploads& uploads, storage::Offset limit) {
   const storage::Offset start = std::max(uploads.own.start, uploads.later.start);
@@ -215,6 +238,10 @@ ObjectResult<> examine_later_manifest(const RemoteJob& job, const MetadataImage&
   TRY(uploads.reason, find_upload_conflict(job, tree, uploads));
   if (!uploads.reason.empty() || job.request.discard == RemoteRequest::Discard::kAll) return {};
   TRY(uploads.reason, check_objects_of_local_records(job, tree, objects, uploads));
+  if (uploads.reason.empty()) {
+    TRY(uploads.reason, check_later_objects(job, image, objects, uploads));
+  }
+  uploads.has_lost_objects = !uploads.reason.empty();
   return {};
 }
 
@@ -276,18 +303,6 @@ ObjectResult<> survey_later_uploads(const RemoteJob& job, const MetadataImage& i
   if (uploads.relation == UploadRelation::kContinues && !uploads.reason.empty())
     uploads.relation = UploadRelation::kConflicts;
   return {};
-}
-
-/// The other writer has deleted the records below `listed_start`, but those in the local log stay. A broker of a
-/// cluster may have no replica, and then cannot tell.
-ObjectResult<storage::Offset> start_with_local_records(const RemoteJob& job, const LaterUploads& uploads,
-                                                       storage::Offset listed_start) {
-  if (listed_start == uploads.own.start) return listed_start;
-  const ObjectResult<LocalLogSample> local = sample_local_log(job, uploads, storage::Offset{0});
-  if (local.has_value()) return std::clamp(local->start, uploads.own.start, listed_start);
-  const auto image = job.cluster.image();
-  if (image.has_value() && (*image)->clustered()) return listed_start;
-  return local.error();
 }
 
 ObjectResult<std::set<WriterId>> find_writers_of_generation(const RemoteJob& job, const MetadataImage& image,
@@ -364,42 +379,6 @@ RemotePartition continued_state(const LaterUploads& uploads) {
   RemotePartition state = with_start(uploads.later, uploads.own.start);
   state.swept_start = uploads.own.swept_start;
   state.swept_sequence = uploads.own.swept_sequence;
-  return state;
-}
-
-ObjectResult<RemotePartition> supersede_uploads(const RemoteJob& job, const LaterUploads& uploads) {
-  const RemotePartition& own = uploads.own;
-  const protocol::Uuid random = job.new_id();
-  Manifest head{.upload = {uploads.sequence_max + 1, own.manifest.leader_epoch, kRestoreWriter,
-                           protocol::Reader(std::as_bytes(std::span(random.bytes))).u64(), job.wall_ms()},
-                .start = own.start,
-                .end = own.end,
-                .last_epoch = own.last_epoch,
-                .spanning = own.spanning};
-  std::vector<ManifestEntry> objects;
-  if (own.has_records()) {
-    const ManifestLoader load = caching_manifest_loader(job.store);
-    const auto tree =
-        open_manifest_tree(uploads.folder, uploads.has_own_manifest ? own.manifest : uploads.later.manifest, load);
-    if (tree.has_error() && !is_object_loss(tree.error())) return tree.error();
-    if (tree.has_value()) {
-      TRY(objects, objects_of(*tree, own.start));
-      head.start = std::clamp(tree->root->start, own.start, own.end);
-    } else {
-      TRY(StoredLog stored, load_stored_log(job.store, uploads.folder));
-      objects = std::move(stored.objects);
-    }
-    std::erase_if(objects, [&](const ManifestEntry& each) { return each.end <= head.start || each.end > own.end; });
-    if ((objects.empty() ? head.start : objects.back().end) != own.end)
-      return object_error(ObjectErrorCause::kNotFound, "read", manifest_key(uploads.folder, own.manifest),
-                          fmt::format("it is lost; delete the records below offset {} to continue", own.end.value));
-  }
-  const storage::Offset listed_start = head.start;
-  TRY(head.start, start_with_local_records(job, uploads, listed_start));
-  TRY(RemotePartition state, store_manifest_of(job.store, uploads.folder, own.index, head, objects));
-  state.gap_end = last_gap_end(listed_start, objects);  // the leader uploads the records below it again
-  state.swept_start = own.swept_start;
-  state.swept_sequence = std::min(own.swept_sequence, head.upload.sequence - kManifestsPerSweep);  // one is due at once
   return state;
 }
 

@@ -42,6 +42,7 @@ struct LaterUploads {
   std::set<WriterId> continued_writers = {};        // of the uploads that an interrupted adoption has already continued
   std::optional<storage::Offset> missing_end = {};  // the bucket lacks the first objects, up to here
   bool is_offline = false;        // so it is unknown whether the local log has the records of the missing objects
+  bool has_lost_objects = false;  // a restore needs --skip-lost
   bool replaces_markers = false;  // the local log ends in markers that may contradict them, and restarts at their end
 };
 
@@ -58,8 +59,5 @@ Outcome<std::vector<LaterUploads>> find_later_uploads(const RemoteJob& job, cons
 
 /// The state with which a partition takes the uploads over.
 RemotePartition continued_state(const LaterUploads& uploads);
-/// Stores the partition's own list of objects above all other manifests, which the next sweep then deletes. If the
-/// other writer has deleted that list, it is recovered from the later one. Returns the state to commit.
-ObjectResult<RemotePartition> supersede_uploads(const RemoteJob& job, const LaterUploads& uploads);
 
 }  // namespace braid::broker

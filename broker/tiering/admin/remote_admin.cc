@@ -105,7 +105,8 @@ class LaneCluster final : public JobCluster {
       const Partition* const partition = registry_.find(topic, index);
       outcome_ = partition != nullptr ? Outcome<>() : Failure{"the partition is offline"};
       if (partition == nullptr) co_return;
-      sample = {partition->view().start, partition->view().end, {}, partition->leader_epoch()};
+      sample = {
+          partition->view().start, partition->view().end, {}, partition->leader_epoch(), partition->is_writable()};
       const storage::Offset end = std::min(limit, sample.end);
       if (end <= sample.start) co_return;
       if (partition->high_watermark() < end) {

@@ -24,6 +24,7 @@ struct LocalLogSample {
   storage::Offset end = {};
   protocol::Bytes batch = {};       // the last one below the limit; empty if there is none
   storage::LeaderEpoch epoch = {};  // the latest
+  bool is_leader = true;
 };
 
 /// The cluster in which a job runs. The calls block. After a failure, a change may still have been made.
