@@ -95,7 +95,7 @@ braid_unit(delivery share/state share/members share/delivery schedule api/share)
 braid_unit(metadata cluster/model cluster/controller metadata metadata/topics metadata/service directories/disks directories/placement directories)
 braid_unit(administration COLD security/delegation metadata/etcd cluster/service coordinator/streams audit api/audit api/cluster api/configs api/replicas api/security api/topics)
 braid_unit(tiering partition/remote tiering/store/s3 tiering/store tiering/format tiering/manifest tiering/read tiering/rules tiering/service)
-braid_unit(simulation COLD directories/testing)
+braid_unit(simulation COLD directories/testing directories/testing/machine directories/testing/clients)
 braid_unit(test_support COLD testing)
 braid_unit(assembly COLD tiering/catalog tiering/admin telemetry api/group_reports http http/explorer .)
 
@@ -139,7 +139,7 @@ braid_test(broker_test MERGED FOLDERS ${foundation_folders} ${folders}
   DEPS braid_broker_testing braid_storage_testing braid_protocol_testing braid_test_allocations)
 # The simulation replaces the C library's thread functions, so it is a program of its own. Its threads never run at the same time.
 if(BRAID_TESTS AND NOT BRAID_SANITIZE STREQUAL "thread")
-  braid_library(braid_directory_simulation FOLDERS directories/testing
+  braid_library(braid_directory_simulation FOLDERS directories/testing directories/testing/machine directories/testing/clients
     DEPS braid_broker_testing braid_storage_testing braid_protocol_testing ${CMAKE_DL_LIBS})
   set_target_properties(braid_directory_simulation PROPERTIES EXCLUDE_FROM_ALL ON)
   braid_test(directory_simulation_test FOLDERS directories/testing DEPS braid_directory_simulation)

@@ -3,9 +3,10 @@
 #include <array>
 #include <cerrno>
 #include <utility>
+#include <vector>
 
-#include "broker/directories/testing/deterministic_threads.h"
-#include "broker/directories/testing/journal.h"
+#include "broker/directories/testing/machine/deterministic_threads.h"
+#include "broker/directories/testing/machine/journal.h"
 #include "storage/layout/directory_record.h"
 
 namespace braid::broker {
@@ -19,46 +20,21 @@ storage::DirectoryRecord record_on(const FaultyDisk& disk) {
   return **record;
 }
 
+constexpr std::int64_t kSimulatedHourMs = 3'600'000;
+/// These are gaps only while the broker runs.
+constexpr std::array<std::int64_t, 2> kShortSkipsMs = {120'000, 5 * kSimulatedHourMs};
+constexpr std::array<std::int64_t, 2> kLongSkipsMs = {60 * kSimulatedHourMs, 9000 * kSimulatedHourMs};
+
 }  // namespace
 
-SimulatedSite::SimulatedSite(std::uint64_t seed, std::string storage_layout)
-    : layout(std::move(storage_layout)),
-      relocates_scattered(layout == "commitlog" && seed % 4 != 3),
-      random(seed),
-      volumes(paths, random.next()) {}
-
-void SimulatedSite::start_broker(const std::string& lost) {
-  // Small files and short intervals let a few seconds of load reach file reuse, relocation and timeouts.
-  TestNode::Settings settings = {{"log.dirs", "/a,/b,/c"},
-                                 {"storage.layout", layout},
-                                 {"commitlog.file.bytes", "131072"},
-                                 {"commitlog.tail.bytes", "65536"},
-                                 {"log.segment.bytes", "262144"},
-                                 {"log.retention.ms", "-1"},
-                                 {"log.initial.task.delay.ms", "1000"},
-                                 {"log.retention.check.interval.ms", "2000"},
-                                 {"log.cleaner.backoff.ms", "2000"},
-                                 {"log.cleaner.grace.ms", "0"},
-                                 {"log.dir.failure.timeout.ms", "1000"},
-                                 {"disk.stall.timeout.ms", "500"},
-                                 {"replica.alter.log.dirs.io.max.bytes.per.second", "600000"},
-                                 {"transaction.state.log.num.partitions", "2"},
-                                 {"transaction.abort.timed.out.transaction.cleanup.interval.ms", "500"}};
-  if (layout == "commitlog" && !relocates_scattered) settings.emplace_back("commitlog.relocate", "space");
-  if (!lost.empty()) settings.emplace_back("log.dirs.lost", lost);
-  broker.start(settings);
-}
-
-void SimulatedSite::pause(milliseconds duration_max) {
-  pass_time(std::chrono::microseconds(random.below(static_cast<std::uint64_t>(duration_max.count()) * 1000)));
-}
-
-void DirectoryFaults::inject_one() {
+void DirectoryFaults::inject_one(bool may_destroy) {
   using Self = DirectoryFaults;
-  constexpr std::array kFaults = {&Self::restart,         &Self::fill,       &Self::hang, &Self::fail_writes,
-                                  &Self::unmount,         &Self::mount_late, &Self::lose, &Self::restore_secondary,
-                                  &Self::restore_metadata};
-  (this->*site_.choose(kFaults))();
+  std::vector faults = {&Self::restart,        &Self::fill,       &Self::hang,      &Self::fail_writes,
+                        &Self::unmount,        &Self::mount_late, &Self::stay_down, &Self::suspend_machine,
+                        &Self::set_wrong_clock};
+  if (may_destroy && site_.random.chance(2, 5))
+    faults = {&Self::lose, &Self::restore_secondary, &Self::restore_metadata};
+  (this->*site_.choose(faults))();
 }
 
 void DirectoryFaults::stop_broker() {
@@ -72,6 +48,7 @@ void DirectoryFaults::stop_broker() {
   site_.consumer.release_stalled();
   if (!is_clean) site_.volumes.cut_power();
   site_.broker.stop(is_clean);
+  site_.calendar.broker_stopped(is_clean);
   site_.volumes.restart(variant);
 }
 
@@ -159,6 +136,34 @@ void DirectoryFaults::mount_late() {
   site_.pause(milliseconds(3000));
   disk.mounted = true;
   disk.set_hung(false);
+}
+
+void DirectoryFaults::stay_down() {
+  stop_broker();
+  const std::int64_t duration_ms = site_.choose(site_.random.chance(1, 4) ? kShortSkipsMs : kLongSkipsMs);
+  count_event("downtimes", std::to_string(duration_ms));
+  site_.calendar.skip(duration_ms);
+  site_.start_broker();
+}
+
+void DirectoryFaults::suspend_machine() {
+  const std::int64_t duration_ms = site_.choose(site_.random.chance(1, 2) ? kShortSkipsMs : kLongSkipsMs);
+  count_event("jumps of the clock", std::to_string(duration_ms));
+  site_.calendar.skip(duration_ms);
+}
+
+/// The clock goes wrong, and is corrected, each either while the broker runs or while it is down.
+void DirectoryFaults::set_wrong_clock() {
+  const auto change = [this](const char* what, const auto& set_clock) {
+    const bool is_down = site_.random.chance(1, 3);
+    if (is_down) stop_broker();
+    count_event(what);
+    set_clock();
+    if (is_down) site_.start_broker();
+  };
+  change("wrong clocks", [this] { site_.calendar.set_ahead(site_.choose(kLongSkipsMs)); });
+  site_.pause(milliseconds(5000));
+  change("corrected clocks", [this] { site_.calendar.correct(); });
 }
 
 /// Returns the source of a move that stays unfinished, with a copy that ends inside a transaction.

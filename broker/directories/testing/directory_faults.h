@@ -1,44 +1,14 @@
 #pragma once
 
-#include <chrono>
 #include <cstdint>
-#include <iterator>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
-#include "broker/directories/testing/faulty_volumes.h"
-#include "broker/directories/testing/simulated_admin.h"
-#include "broker/directories/testing/simulated_consumer.h"
+#include "broker/directories/testing/simulated_site.h"
 
 namespace braid::broker {
-
-/// Everything in a simulated run except its producers.
-struct SimulatedSite {
-  SimulatedSite(std::uint64_t seed, std::string storage_layout);
-
-  /// `lost` is the value of log.dirs.lost.
-  void start_broker(const std::string& lost = {});
-  /// Lets a random time of up to `duration_max` pass.
-  void pause(std::chrono::milliseconds duration_max);
-  template <class Container>
-  typename Container::value_type choose(const Container& from) {
-    return *std::next(from.begin(), static_cast<std::ptrdiff_t>(random.below(from.size())));
-  }
-
-  const std::vector<std::string> paths = {"/a", "/b", "/c"};  // the first holds the metadata
-  const std::string layout;
-  const bool relocates_scattered;  // otherwise commitlog.relocate is space
-  storage::SplitMix random;
-  FaultyVolumes volumes;
-  SimulatedBroker broker{volumes};
-  History history;
-  SimulatedAdmin admin{broker, history};
-  SimulatedConsumer consumer{broker};
-  bool has_restored = false;  // since the last audit, so that partitions may be missing for good
-};
 
 /// Injects faults into a site that is under load. Each fault returns with the broker running and all disks healthy, and
 /// has told the history which records the operator destroyed.
@@ -47,7 +17,9 @@ class DirectoryFaults {
   /// The site must outlive this object.
   explicit DirectoryFaults(SimulatedSite& site) : site_(site) {}
 
-  void inject_one();
+  /// Without `may_destroy`, no directory is lost or restored.
+  void inject_one(bool may_destroy);
+  void restart();
 
  private:
   /// The directory of each partition, according to the metadata directory.
@@ -58,12 +30,14 @@ class DirectoryFaults {
     Places places;
   };
 
-  void restart();
   void fill();
   void hang();
   void fail_writes();
   void unmount();
   void mount_late();
+  void stay_down();
+  void suspend_machine();
+  void set_wrong_clock();
   void lose();
   void restore_secondary();
   void restore_metadata();

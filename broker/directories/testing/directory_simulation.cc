@@ -10,19 +10,22 @@
 #include <chrono>
 #include <cstdio>
 #include <map>
+#include <optional>
 #include <set>
 #include <sstream>
-#include <thread>
 #include <tuple>
 
-#include "broker/directories/testing/deterministic_threads.h"
+#include "broker/directories/testing/cleaning_audit.h"
+#include "broker/directories/testing/clients/simulated_producer.h"
 #include "broker/directories/testing/directory_faults.h"
-#include "broker/directories/testing/journal.h"
-#include "broker/directories/testing/simulated_producer.h"
+#include "broker/directories/testing/flood.h"
+#include "broker/directories/testing/machine/deterministic_threads.h"
+#include "broker/directories/testing/machine/file_search.h"
+#include "broker/directories/testing/machine/journal.h"
+#include "broker/directories/testing/site_load.h"
 #include "broker/logging/log.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/replication/service/side_files.h"
-#include "broker/testing/test_requests.h"
 #include "protocol/records/record_batch.h"
 #include "storage/env/descriptor.h"
 #include "storage/limits.h"
@@ -34,21 +37,18 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr int kEpisodesPerRun = 6;
-constexpr std::size_t kSimulatedPartitionsMax = 7;
-/// Longer than a transaction's timeout, and than the pauses between attempts to open a directory.
-constexpr std::chrono::seconds kRecoveryPatience{90};
+/// An episode with a flood costs several ordinary ones.
+constexpr int kEpisodesOnSmallVolumes = 4;
+constexpr std::size_t kSimulatedPartitionsMin = 5;
 /// Ends a run that spins. A limit on real time would depend on the machine's load.
 constexpr rlim_t kRunCpuSecondsMax = 100;
 
 bool tree_contains(storage::FileSystem& files, const std::string& path, std::string_view text) {
-  if (const auto entries = files.list(path); entries.has_value())
-    return std::ranges::any_of(*entries,
-                               [&](const auto& each) { return tree_contains(files, path + "/" + each.name, text); });
-  const auto file = files.open(path, {});
-  if (file.has_error()) return false;
-  std::string content(*(*file)->size(), '\0');
-  return (*file)->read(0, std::as_writable_bytes(std::span(content))).has_value() &&
-         content.find(text) != std::string::npos;
+  bool is_found = false;
+  visit_files(files, path, [&](const std::string&, storage::File& file) {
+    is_found = is_found || whole_content(file).find(text) != std::string::npos;
+  });
+  return is_found;
 }
 
 /// A read may return fewer batches than its limit allows, so this reads until the end of the log.
@@ -72,41 +72,73 @@ class DirectorySimulation {
  public:
   DirectorySimulation(std::uint64_t seed, const std::string& layout) : site_(seed, layout) {}
 
+  /// Ends after the first episode with a violation, because later ones would mostly follow from it.
   void run() {
-    if (site_.relocates_scattered) count_event("runs with automatic relocation");
+    const SiteScenario& scenario = site_.scenario;
+    count_event(scenario.has_small_volumes ? "runs on small volumes" : "runs on large volumes", scenario.text());
+    if (scenario.relocates_scattered && !scenario.has_small_volumes && !scenario.cleans_topics)
+      count_event("runs that must relocate");
     site_.start_broker();
-    site_.admin.add_topic(2);
-    site_.admin.add_topic(2);
-    site_.admin.apply();
-    for (int episode = 0; episode < kEpisodesPerRun; ++episode) {
-      journal_begin_ = own_journal().size();
-      load_with_fault();
-      recover();
-      audit();
-      if (site_.random.chance(3, 4)) {
-        delete_records();
-        if (site_.layout == "commitlog") reuse_files();
-      }
+    for (int left = scenario.has_small_volumes ? kEpisodesOnSmallVolumes : kEpisodesPerRun;
+         left > 0 && !has_violations(); --left) {
+      run_episode(left == 1);
+      write_tallies();
     }
+    if (has_violations()) return list_files();
+    faults_.restart();
+    recover();
+    audit();
   }
 
  private:
-  void load_with_fault() {
-    using enum SimulatedProducer::Kind;
-    is_loaded_ = true;
-    std::vector<std::thread> clients;
-    for (const auto kind : {kIdempotent, kIdempotent, kTransactionsV1, kTransactionsV1, kTransactionsV2}) {
-      SimulatedProducer producer({site_.broker, site_.history, site_.admin.partitions(), is_loaded_}, kind,
-                                 fmt::format("producer-{}", clients.size()), site_.random.next());
-      clients.emplace_back([own = std::move(producer)]() mutable { own.run(); });
+  void run_episode(bool is_last) {
+    journal_begin_ = own_journal().size();
+    while (site_.admin.partitions().size() < kSimulatedPartitionsMin) site_.add_topic(2);
+    apply_topics();
+    std::optional<Flood> flood;
+    if (site_.scenario.has_small_volumes && site_.random.chance(2, 3)) flood.emplace(site_);
+    load_with_fault(flood);
+    recover();
+    audit();
+    if (has_violations()) return;
+    if (flood) {
+      flood->free_all();
+    } else if (site_.random.chance(3, 4)) {
+      delete_records();
+      if (site_.scenario.layout == "commitlog") reuse_files();
     }
-    clients.emplace_back([this] { administer(); });
+    if (!has_violations() && (is_last || site_.random.chance(1, 3))) audit_cleaning(site_);
+  }
+
+  void load_with_fault(std::optional<Flood>& flood) {
+    using enum SimulatedProducer::Kind;
+    SiteLoad load(site_);
+    for (const auto kind : {kIdempotent, kIdempotent, kTransactionsV1, kTransactionsV1, kTransactionsV2})
+      load.add_producer(kind, site_.admin.partitions());
+    load.add_operator(!flood);
+    site_.volumes.stalls().set_enabled(true);
+    site_.volumes.stalls().arm(site_.scenario.stalls_per_episode);
+    if (flood) flood->fill(load);
     watch_relocation(1500ms);
     for (const NamedPartition& partition : std::set(site_.admin.partitions())) site_.consumer.stall(partition);
-    faults_.inject_one();
+    // A copy that is set aside could keep a flooded volume full, whatever the operator deletes.
+    faults_.inject_one(site_.scenario.destroys_directories && !flood);
     watch_relocation(1200ms);
-    is_loaded_ = false;
-    for (std::thread& client : clients) client.join();
+    if (flood) {
+      await_directories();
+      site_.volumes.stalls().arm(site_.scenario.stalls_per_episode);
+      flood->free_in_steps();
+    }
+    site_.volumes.stalls().set_enabled(false);
+  }
+
+  /// For the reader of a failed run's journal.
+  void list_files() {
+    for (const std::string& directory : site_.paths)
+      visit_files(*site_.volumes.disk(directory).files, "", [&](const std::string& path, storage::File& file) {
+        fmt::print(stderr, "file {}/{}: {} bytes, {} allocated\n", directory, path, *file.size(),
+                   *file.allocated_bytes());
+      });
   }
 
   /// Lets time pass, and counts the moves out of the active log file. Relocation for space empties only sealed files.
@@ -116,10 +148,10 @@ class DirectorySimulation {
     std::map<std::tuple<std::size_t, std::uint32_t, std::int64_t>, storage::Offset> marks;
     for (; duration > 0ms; duration -= kSampleInterval) {
       pass_time(kSampleInterval);
-      if (site_.layout != "commitlog") continue;
+      if (site_.scenario.layout != "commitlog" || site_.scenario.has_small_volumes) continue;
       for (const Partition* const partition : site_.broker.node()->registry.partitions()) {
         HostedStore& store = partition->store();
-        if (store.failed()) continue;
+        if (store.failed() || partition->settings().cleaning.compacts) continue;
         const storage::PartitionId stored = partition->place().stored;
         const std::int64_t file = store.appended_end().value / store.log().file_bytes();
         storage::Offset& mark =
@@ -128,40 +160,28 @@ class DirectorySimulation {
         if (tracked == nullptr || tracked->segment_bytes == 0 || tracked->entry->boundary <= mark) continue;
         mark = tracked->entry->boundary;
         count_event("automatic relocations", partition->topic().name);
-        if (!site_.relocates_scattered)
+        if (!site_.scenario.relocates_scattered)
           report_violation("commitlog.relocate=space leaves the active file alone", partition->topic().name);
       }
     }
   }
 
-  void administer() {
-    for (; is_loaded_; site_.pause(1000ms)) {
-      const NamedPartition partition = site_.choose(site_.admin.partitions());
-      const std::uint64_t choice = site_.random.below(20);
-      if (choice == 0 && site_.admin.partitions().size() < kSimulatedPartitionsMax) {
-        site_.admin.add_topic(1);
-      } else if (choice == 1 && site_.admin.partitions().size() >= kSimulatedPartitionsMax) {
-        site_.admin.remove_topic(partition.topic);
-      } else if (choice < 6) {
-        site_.consumer.read_all(partition);
-      } else if (site_.admin.move(partition, site_.choose(site_.paths))) {
-        count_event("moves", partition.text());
-      }
-      site_.admin.apply();
-    }
-  }
-
-  /// Waits for all directories and partitions. A restored directory may lack partitions, whose topics are then deleted.
-  void recover() {
+  void await_directories() {
     const auto is_online = [](const LogDirectory& each) { return each.store != nullptr && !each.store->failed(); };
     if (!poll_until([&] { return std::ranges::all_of(site_.broker.node()->stores.directories(), is_online); },
                     kRecoveryPatience))
       report_violation("a healthy directory returns", "");
-    const auto apply = [this] {
-      if (!poll_until([this] { return site_.admin.apply(); }, kRecoveryPatience))
-        report_violation("topics can be created and deleted", "");
-    };
-    apply();
+  }
+
+  void apply_topics() {
+    if (!poll_until([this] { return site_.admin.apply(); }, kRecoveryPatience))
+      report_violation("topics can be created and deleted", "");
+  }
+
+  /// Waits for all directories and partitions. A restored directory may lack partitions, whose topics are then deleted.
+  void recover() {
+    await_directories();
+    apply_topics();
     for (const NamedPartition& partition : std::set(site_.admin.partitions())) {
       const auto is_available = [&] {
         return !site_.admin.partitions().contains(partition) || site_.consumer.offsets(partition);
@@ -171,7 +191,7 @@ class DirectorySimulation {
       count_event("partitions missing after a restore", partition.text());
       site_.admin.remove_topic(partition.topic);
     }
-    apply();
+    apply_topics();
     site_.has_restored = false;
   }
 
@@ -190,14 +210,12 @@ class DirectorySimulation {
         [&](const NamedPartition& partition) { return mentions(journal, "records are lost", partition); },
         [&](const NamedPartition& partition, std::uint64_t serial) { return is_set_aside(partition, serial); }};
     for (const NamedPartition& partition : site_.admin.partitions()) {
-      std::optional<ServedBatches> served;
-      if (!poll_until([&] { return (served = site_.consumer.read_all(partition)).has_value(); }, 10s)) {
-        report_violation("an available partition can be read", partition.text());
-        continue;
-      }
+      const std::optional<ServedPartition> served = site_.consumer.read_available(partition);
+      if (!served) continue;
       site_.history.audit(partition, *served, evidence);
-      count_event("batches audited", partition.text(), served->size());
+      count_event("batches audited", partition.text(), served->batches.size());
     }
+    if (!poll_until([this] { return site_.groups.audit(); }, 10s)) report_violation("offsets can be fetched", "");
   }
 
   static bool mentions(const std::string& journal, std::string_view words, const NamedPartition& partition) {
@@ -248,18 +266,15 @@ class DirectorySimulation {
     const NamedPartition partition{(*found)->topic().name, (*found)->place().index};
     count_event("bursts of writes into reused files", partition.text());
     pass_time(1s);
-    const std::string filling(40'000, '.');
-    for (std::int64_t left = storage::kPreparedBytesMin * 5 / 4; left > 0; left -= std::ssize(filling)) {
-      const protocol::Bytes batch = batch_of_values({batch_label(partition, site_.history.next_serial()) + filling});
-      site_.broker.exchange(produce_frame(batch, {.topic = partition.topic, .partition = partition.index}));
-    }
+    constexpr std::int64_t kBatchBytes = 40'000;
+    for (std::int64_t left = storage::kPreparedBytesMin * 5 / 4; left > 0; left -= kBatchBytes)
+      write_plain_batch(site_.broker, site_.history, partition, kBatchBytes);
     site_.consumer.check_stalled();
     delete_records();
   }
 
   SimulatedSite site_;
   DirectoryFaults faults_{site_};
-  bool is_loaded_ = false;
   std::size_t journal_begin_ = 0;  // of the current episode
 };
 

@@ -30,6 +30,8 @@ TEST_P(DirectorySimulation, KeepsItsInvariantsUnderFaults) {
   for (std::uint64_t seed = first_seed; seed < first_seed + runs; ++seed) {
     const SimulationOutcome outcome = simulate_directories(seed, GetParam());
     if (std::getenv("BRAID_JOURNAL") != nullptr) std::printf("%s", outcome.journal.c_str());
+    std::printf("seed %s on %s: %s\n", std::to_string(seed).c_str(), GetParam(),
+                outcome.violations.empty() ? "passed" : ("FAILED: " + outcome.violations.front()).c_str());
     for (const std::string& violation : outcome.violations)
       ADD_FAILURE() << "BRAID_SEED=" << seed << " BRAID_RUNS=1 violates: " << violation;
     for (const auto& [what, count] : outcome.counts) counts[what] += count;
@@ -37,7 +39,7 @@ TEST_P(DirectorySimulation, KeepsItsInvariantsUnderFaults) {
   for (const auto& [what, count] : counts) storage::print_count(count, what.c_str());
   EXPECT_GT(counts["batches audited"], runs * 100);
   EXPECT_GT(counts["moves"], runs);
-  EXPECT_GE(counts["automatic relocations"], counts["runs with automatic relocation"]);
+  EXPECT_GE(counts["automatic relocations"], counts["runs that must relocate"]);
 }
 
 TEST(DirectorySimulationSeed, DeterminesTheWholeRun) {

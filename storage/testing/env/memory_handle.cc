@@ -132,7 +132,7 @@ Result<void> MemoryHandle::punch_hole(FileRange range) {
   TRY_DO(usable(true));
   if (progress.failure()) return *progress.failure();
   state_->disk.punch_hole(file_, range);
-  state_->update_mirror(file_);
+  state_->update_mirror(file_, range);
   return protocol::ok();
 }
 

@@ -1,4 +1,4 @@
-#include "broker/directories/testing/simulated_producer.h"
+#include "broker/directories/testing/clients/simulated_producer.h"
 
 #include <fmt/format.h>
 
@@ -7,14 +7,15 @@
 #include <iterator>
 #include <vector>
 
-#include "broker/directories/testing/deterministic_threads.h"
-#include "broker/directories/testing/journal.h"
+#include "broker/directories/testing/machine/deterministic_threads.h"
+#include "broker/directories/testing/machine/journal.h"
 #include "broker/testing/test_requests.h"
 #include "protocol/messages/10_find_coordinator.h"
 #include "protocol/messages/22_init_producer_id.h"
 #include "protocol/messages/24_add_partitions_to_txn.h"
 #include "protocol/messages/26_end_txn.h"
 #include "protocol/messages/api_key.h"
+#include "protocol/testing/test_batches.h"
 
 namespace braid::broker {
 namespace {
@@ -32,17 +33,54 @@ bool producer_retries(ErrorCode error) {
   return std::ranges::count(kRetriable, error) > 0;
 }
 
+/// The label is repeated, so that a search also finds a part of the record.
+protocol::OwnedRecord labelled_record(const NamedPartition& partition, std::uint64_t serial, std::size_t bytes,
+                                      std::int64_t timestamp_ms) {
+  constexpr std::size_t kBytesPerLabel = 2000;
+  const std::string label = batch_label(partition, serial);
+  std::string value(label.size() + bytes, '.');
+  for (std::size_t at = 0; at <= bytes; at += kBytesPerLabel) value.replace(at, label.size(), label);
+  return {timestamp_ms, key_of_serial(serial), std::move(value)};
+}
+
+/// Sends the batch once, and records the response. Nothing stands for a lost connection.
+std::optional<ErrorCode> send_labelled(SimulatedBroker& broker, History& history, const ProduceTo& to,
+                                       std::uint64_t serial, protocol::ByteView batch,
+                                       std::shared_ptr<const SeenTransaction> transaction) {
+  const protocol::Instant sent_at = virtual_now();
+  const std::optional<Reply> reply = broker.exchange(produce_frame(batch, to));
+  if (!reply) return std::nullopt;
+  const std::optional<protocol::Bytes> bytes = transmit(*reply);
+  protocol::check(bytes.has_value(), "a Produce response needs no file");
+  const std::size_t header_bytes =
+      reply_header_bytes({protocol::find_api(static_cast<std::int16_t>(protocol::ApiKey::kProduce)), to.version, 0});
+  const Produced result = decode_produced(protocol::ByteView(*bytes).subspan(header_bytes), to.version);
+  if (result.error == ErrorCode::kKafkaStorageError) history.refused();
+  if (result.error == ErrorCode::kNone)
+    history.acknowledged({to.topic, to.partition}, serial,
+                         {result.base_offset, sent_at, virtual_now(), protocol::RecordBatch(batch).max_timestamp(),
+                          std::move(transaction)});
+  return result.error;
+}
+
 }  // namespace
+
+bool write_plain_batch(SimulatedBroker& broker, History& history, const NamedPartition& partition, std::size_t bytes) {
+  const std::uint64_t serial = history.next_serial();
+  const protocol::Bytes batch =
+      protocol::build_owned({}, {labelled_record(partition, serial, bytes, history.calendar().true_ms())});
+  return send_labelled(broker, history, {partition.topic, partition.index}, serial, batch, nullptr) == ErrorCode::kNone;
+}
 
 void SimulatedProducer::run() {
   while (with_.is_wanted) {
     // A transactional id that is never used again cannot end a hanging transaction by accident.
-    if (kind_ != Kind::kIdempotent && random_.chance(1, 2)) name_ = fmt::format("producer-{}", random_.next());
+    if (is_transactional() && random_.chance(1, 2)) name_ = fmt::format("producer-{}", random_.next());
     bool goes_on = init();
     // Producers are short-lived, so that a repeated id meets remembered sequence numbers.
-    for (auto left = 1 + random_.below(kind_ == Kind::kIdempotent ? 8 : 5); goes_on && left > 0 && with_.is_wanted;
-         --left)
-      goes_on = kind_ == Kind::kIdempotent ? write(choose_partition()) : transact();
+    const std::uint64_t rounds_max = kind_ == Kind::kBulk ? 200 : is_transactional() ? 5 : 8;
+    for (auto left = 1 + random_.below(rounds_max); goes_on && left > 0 && with_.is_wanted; --left)
+      goes_on = is_transactional() ? transact() : write(choose_partition());
     if (!goes_on) pass_time(kProducerBackoff);
   }
 }
@@ -51,15 +89,22 @@ NamedPartition SimulatedProducer::choose_partition() {
   return *std::next(with_.partitions.begin(), static_cast<std::ptrdiff_t>(random_.below(with_.partitions.size())));
 }
 
+/// Whether the broker may have forgotten this producer. A real one has given up long before.
+bool SimulatedProducer::may_have_expired() const {
+  constexpr std::int64_t kProducerIdExpirationMs = 86'400'000;
+  return initialized_at_ms_ <= with_.history.calendar().may_expire_until_ms(kProducerIdExpirationMs);
+}
+
 bool SimulatedProducer::is_expected(ErrorCode error) const {
   if (error == ErrorCode::kUnknownTopicOrPartition || error == ErrorCode::kOperationNotAttempted) return true;
-  if (with_.history.has_loss_since(initialized_at_)) return true;
+  if (with_.history.has_loss_since(initialized_at_) || may_have_expired()) return true;
   const bool is_fenced = error == ErrorCode::kProducerFenced || error == ErrorCode::kInvalidProducerEpoch;
+  if (is_fenced && with_.history.calendar().downtime_ms() > downtime_ms_) return true;
   return is_fenced && transaction_ != nullptr && virtual_now() - transaction_->begun_at > kProducerTransactionTimeout;
 }
 
 bool SimulatedProducer::retry(const char* api, const Attempt& attempt) {
-  for (; with_.is_wanted; pass_time(kProducerBackoff)) {
+  for (; with_.is_wanted && !may_have_expired(); pass_time(kProducerBackoff)) {
     const std::optional<ErrorCode> error = attempt();
     if (error == ErrorCode::kNone) return true;
     if (!error || producer_retries(*error)) continue;
@@ -76,8 +121,10 @@ bool SimulatedProducer::init() {
   sequences_.clear();
   transaction_ = nullptr;
   initialized_at_ = virtual_now();
+  initialized_at_ms_ = with_.history.calendar().true_ms();
+  downtime_ms_ = with_.history.calendar().downtime_ms();
   protocol::InitProducerIdRequest request{std::nullopt, static_cast<std::int32_t>(kProducerTransactionTimeout.count())};
-  if (kind_ != Kind::kIdempotent) request.transactional_id = name_;
+  if (is_transactional()) request.transactional_id = name_;
   return retry("InitProducerId", [&]() -> std::optional<ErrorCode> {
     if (request.transactional_id) with_.broker.exchange(frame_of(protocol::FindCoordinatorRequest{name_, 1}, 3));
     const auto response = with_.broker.call<protocol::InitProducerIdResponse>(request, 4);
@@ -89,34 +136,25 @@ bool SimulatedProducer::init() {
 }
 
 bool SimulatedProducer::write(const NamedPartition& partition) {
-  pass_time(std::chrono::milliseconds(random_.below(160)));
+  pass_time(std::chrono::milliseconds(random_.below(kind_ == Kind::kBulk ? 12 : 160)));
   const std::uint64_t serial = with_.history.next_serial();
-  std::vector<std::string> values(1 + random_.below(3), "v");
   // The batches of partition 0 tend to stay in the CommitLog, and the others are small enough to be relocated.
   const std::uint64_t bytes_max = partition.index == 0 ? 24'000 : 4000;
-  values.front() =
-      batch_label(partition, serial) + std::string(random_.below(random_.chance(1, 2) ? 200 : bytes_max), '.');
-  const protocol::Bytes batch = batch_of_values(values, {.producer_id = id_.value,
-                                                         .producer_epoch = epoch_,
-                                                         .base_sequence = sequences_[partition],
-                                                         .transactional = transaction_ != nullptr});
-  sequences_[partition] += static_cast<std::int32_t>(values.size());
+  const std::size_t bytes = random_.below(kind_ == Kind::kBulk ? 200'000 : random_.chance(1, 2) ? 200 : bytes_max);
+  const std::int64_t now_ms = with_.history.calendar().true_ms();
+  // The labelled record comes last, so compaction removes it last.
+  std::vector<protocol::OwnedRecord> records(random_.below(3), {now_ms, key_of_serial(serial), "v"});
+  records.push_back(labelled_record(partition, serial, bytes, now_ms));
+  const protocol::Bytes batch = protocol::build_owned({.producer_id = id_.value,
+                                                       .producer_epoch = epoch_,
+                                                       .base_sequence = sequences_[partition],
+                                                       .transactional = transaction_ != nullptr},
+                                                      records);
+  sequences_[partition] += static_cast<std::int32_t>(records.size());
   ProduceTo to{.topic = partition.topic, .partition = partition.index};
   if (kind_ == Kind::kTransactionsV2) to.version = 12;
   if (transaction_ != nullptr) to.transactional_id = name_;
-  return retry("Produce", [&]() -> std::optional<ErrorCode> {
-    const protocol::Instant sent_at = virtual_now();
-    const std::optional<Reply> reply = with_.broker.exchange(produce_frame(batch, to));
-    if (!reply) return std::nullopt;
-    const std::optional<protocol::Bytes> bytes = transmit(*reply);
-    protocol::check(bytes.has_value(), "a Produce response needs no file");
-    const std::size_t header_bytes =
-        reply_header_bytes({protocol::find_api(static_cast<std::int16_t>(protocol::ApiKey::kProduce)), to.version, 0});
-    const Produced result = decode_produced(protocol::ByteView(*bytes).subspan(header_bytes), to.version);
-    if (result.error == ErrorCode::kNone)
-      with_.history.acknowledged(partition, serial, {result.base_offset, sent_at, virtual_now(), transaction_});
-    return result.error;
-  });
+  return retry("Produce", [&] { return send_labelled(with_.broker, with_.history, to, serial, batch, transaction_); });
 }
 
 bool SimulatedProducer::transact() {

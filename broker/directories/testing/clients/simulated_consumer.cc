@@ -1,4 +1,4 @@
-#include "broker/directories/testing/simulated_consumer.h"
+#include "broker/directories/testing/clients/simulated_consumer.h"
 
 #include <fmt/format.h>
 
@@ -7,7 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "broker/directories/testing/journal.h"
+#include "broker/directories/testing/machine/deterministic_threads.h"
+#include "broker/directories/testing/machine/journal.h"
 #include "protocol/messages/01_fetch.h"
 #include "protocol/messages/02_list_offsets.h"
 #include "protocol/records/control_batch.h"
@@ -21,8 +22,13 @@ using protocol::FetchResponse;
 constexpr std::int16_t kConsumerFetchVersion = 12;
 constexpr std::size_t kStalledResponsesMax = 12;
 
+/// Compaction keeps a producer's last batch, even if it is empty.
+bool lacks_label(const protocol::RecordBatch& batch) { return batch.control() || batch.record_count() == 0; }
+
 /// The batches of a response, up to the first that is not the partition's own.
 std::vector<protocol::RecordBatch> own_batches(const FetchResponse& response, const NamedPartition& partition) {
+  if (response.responses[0].partitions[0].error_code == protocol::ErrorCode::kCorruptMessage)
+    report_violation("no stored record is corrupt", partition.text());
   std::vector<protocol::RecordBatch> batches;
   for (auto rest = response.responses[0].partitions[0].records.value_or(protocol::ByteView()); !rest.empty();) {
     const std::size_t size =
@@ -30,8 +36,8 @@ std::vector<protocol::RecordBatch> own_batches(const FetchResponse& response, co
             ? 0
             : protocol::kBatchPrefixBytes + static_cast<std::uint32_t>(protocol::RecordBatch(rest).batch_length());
     const bool is_whole = size >= protocol::kBatchHeaderBytes && size <= rest.size();
-    if (!is_whole || !(protocol::RecordBatch(rest).control() ? protocol::RecordBatch(rest.first(size)).crc_matches()
-                                                             : serial_in(rest.first(size), partition).has_value())) {
+    if (!is_whole || !(lacks_label(protocol::RecordBatch(rest)) ? protocol::RecordBatch(rest.first(size)).crc_matches()
+                                                                : serial_in(rest.first(size), partition).has_value())) {
       report_violation("a response holds only its own partition's bytes", partition.text());
       break;
     }
@@ -42,20 +48,23 @@ std::vector<protocol::RecordBatch> own_batches(const FetchResponse& response, co
 }
 
 /// Adds the batches of a response as a read_committed consumer sees them. Returns the offset after them.
-std::int64_t add_served(const FetchResponse& response, const NamedPartition& partition, ServedBatches& served) {
+std::int64_t add_served(const FetchResponse& response, const NamedPartition& partition, ServedPartition& served) {
   std::set<std::pair<std::int64_t, std::int64_t>> aborted;  // by producer and first offset
   if (const auto& listed = response.responses[0].partitions[0].aborted_transactions)
     for (const auto& each : *listed) aborted.emplace(each.producer_id.value, each.first_offset);
   std::int64_t next = -1;
   for (const protocol::RecordBatch& batch : own_batches(response, partition)) {
     next = batch.next_offset();
+    if (served.bytes == 0) served.first_timestamp_ms = batch.max_timestamp();
+    served.bytes += std::ssize(batch.bytes());
+    served.batch_bytes_max = std::max<std::int64_t>(served.batch_bytes_max, std::ssize(batch.bytes()));
     const auto first = aborted.lower_bound({batch.producer_id(), 0});
     const bool is_aborted = batch.transactional() && first != aborted.end() && first->first == batch.producer_id() &&
                             first->second <= batch.base_offset();
-    if (batch.control()) {
-      if (is_aborted) aborted.erase(first);
+    if (lacks_label(batch)) {
+      if (is_aborted && batch.control()) aborted.erase(first);
     } else if (const std::uint64_t serial = *serial_in(batch.bytes(), partition);
-               !served.emplace(serial, ServedBatch{batch.base_offset(), is_aborted}).second) {
+               !served.batches.emplace(serial, ServedBatch{batch.base_offset(), is_aborted}).second) {
       report_violation("a record is stored once", batch_label(partition, serial));
     }
   }
@@ -91,16 +100,23 @@ std::optional<PartitionOffsets> SimulatedConsumer::offsets(const NamedPartition&
   return PartitionOffsets{*start, *stable, *end};
 }
 
-std::optional<ServedBatches> SimulatedConsumer::read_all(const NamedPartition& partition) {
+std::optional<ServedPartition> SimulatedConsumer::read_all(const NamedPartition& partition, std::int64_t below) {
   const std::optional<PartitionOffsets> range = offsets(partition);
   if (!range) return std::nullopt;
-  ServedBatches served;
-  for (std::int64_t next = range->start; next < range->end;) {
+  ServedPartition served{range->start};
+  for (std::int64_t next = range->start; next < std::min(range->end, below);) {
     const std::optional<Reply> reply = fetch(partition, next, next < range->stable);
     const auto response = reply ? receive<FetchRequest, FetchResponse>(*reply, kConsumerFetchVersion) : nullptr;
     next = response == nullptr ? -1 : add_served(response->message, partition, served);
     if (next < 0) return std::nullopt;
   }
+  return served;
+}
+
+std::optional<ServedPartition> SimulatedConsumer::read_available(const NamedPartition& partition) {
+  std::optional<ServedPartition> served;
+  if (!poll_until([&] { return (served = read_all(partition)).has_value(); }, std::chrono::seconds(10)))
+    report_violation("an available partition can be read", partition.text());
   return served;
 }
 

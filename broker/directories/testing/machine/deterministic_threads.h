@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <string>
 
 #include "protocol/base/clock.h"
 
@@ -16,8 +17,15 @@ namespace braid::broker {
 void start_deterministic_threads(std::uint64_t seed);
 
 protocol::Instant virtual_now();
+protocol::WallTime virtual_wall_now();
+/// Moves the wall clock alone. The shifts must never add up to less than zero.
+void shift_wall_clock(std::chrono::nanoseconds shift);
+/// A thread that has not named itself has the name of its creator.
+std::string own_thread_name();
 /// Blocks the calling thread for this much virtual time.
 void pass_time(std::chrono::nanoseconds duration);
+/// Lets this much time pass without running any thread, as if the process were stopped.
+void suspend_threads(std::chrono::nanoseconds duration);
 /// Blocks until wake_threads() names `channel`. Returns false if the timeout passed first.
 bool block_on(const void* channel, std::chrono::nanoseconds timeout);
 void wake_threads(const void* channel);

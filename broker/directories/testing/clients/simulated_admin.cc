@@ -1,11 +1,17 @@
-#include "broker/directories/testing/simulated_admin.h"
+#include "broker/directories/testing/clients/simulated_admin.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
+#include <vector>
 
+#include "broker/directories/testing/machine/journal.h"
 #include "protocol/messages/19_create_topics.h"
 #include "protocol/messages/20_delete_topics.h"
 #include "protocol/messages/21_delete_records.h"
 #include "protocol/messages/34_alter_replica_log_dirs.h"
+#include "protocol/messages/35_describe_log_dirs.h"
 #include "protocol/messages/37_create_partitions.h"
 #include "protocol/messages/44_incremental_alter_configs.h"
 
@@ -22,9 +28,11 @@ std::int32_t SimulatedAdmin::wanted_count(const std::string& topic) const {
   return static_cast<std::int32_t>(std::ranges::count(partitions_, topic, &NamedPartition::topic));
 }
 
-void SimulatedAdmin::add_topic(std::int32_t partition_count) {
+void SimulatedAdmin::add_topic(std::int32_t partition_count, const TopicPolicy& policy) {
   const std::string topic = simulated_topic_name(topic_count_++);
+  history_.set_policy(topic, policy);
   for (std::int32_t index = 0; index < partition_count; ++index) add_partition(topic);
+  count_event("topics", fmt::format("{} {}", topic, policy.configs()));
 }
 
 void SimulatedAdmin::add_partition(const std::string& topic) { partitions_.insert({topic, wanted_count(topic)}); }
@@ -32,7 +40,7 @@ void SimulatedAdmin::add_partition(const std::string& topic) { partitions_.inser
 void SimulatedAdmin::remove_topic(const std::string& topic) {
   history_.deleted(topic);
   std::erase_if(partitions_, [&](const NamedPartition& each) { return each.topic == topic; });
-  if (partitions_.empty()) add_topic(2);
+  if (partitions_.empty()) add_topic(2, {});
 }
 
 bool SimulatedAdmin::apply() {
@@ -49,7 +57,11 @@ bool SimulatedAdmin::apply() {
       const protocol::DeleteTopicsRequest::DeleteTopicState topic{name};
       broker_.exchange(frame_of(protocol::DeleteTopicsRequest{{&topic, 1}, {}, kAdminTimeoutMs}, 6));
     } else if (existing == nullptr) {
-      const protocol::CreateTopicsRequest::CreatableTopic topic{name, wanted, 1};
+      const auto values = history_.policy(name).configs();
+      std::vector<protocol::CreateTopicsRequest::CreatableTopicConfig> configs;
+      configs.reserve(values.size());
+      for (const auto& [key, value] : values) configs.push_back({key, value});
+      const protocol::CreateTopicsRequest::CreatableTopic topic{name, wanted, 1, {}, configs};
       broker_.exchange(frame_of(protocol::CreateTopicsRequest{{&topic, 1}, kAdminTimeoutMs}, 7));
     } else {
       const protocol::CreatePartitionsRequest::CreatePartitionsTopic topic{name, wanted, std::nullopt};
@@ -89,6 +101,38 @@ bool SimulatedAdmin::delete_records(const NamedPartition& partition, std::int64_
   const auto response =
       broker_.call<protocol::DeleteRecordsResponse>(DeleteRecordsRequest{{&topic, 1}, kAdminTimeoutMs}, 2);
   return response != nullptr && response->message.topics[0].partitions[0].error_code == protocol::ErrorCode::kNone;
+}
+
+bool SimulatedAdmin::alter(const std::string& topic, const TopicPolicy& policy) {
+  using protocol::IncrementalAlterConfigsRequest;
+  constexpr std::int8_t kTopicResource = 2;
+  history_.set_policy(topic, policy);
+  const auto values = policy.configs();
+  std::vector<IncrementalAlterConfigsRequest::AlterableConfig> configs;
+  configs.reserve(values.size());
+  for (const auto& [key, value] : values) configs.push_back({.name = key, .value = value});
+  const IncrementalAlterConfigsRequest::AlterConfigsResource resource{kTopicResource, topic, configs};
+  const auto response =
+      broker_.call<protocol::IncrementalAlterConfigsResponse>(IncrementalAlterConfigsRequest{{&resource, 1}}, 1);
+  return response != nullptr && response->message.responses[0].error_code == protocol::ErrorCode::kNone;
+}
+
+std::map<std::string, DescribedUse> SimulatedAdmin::describe_directories() {
+  const auto response =
+      broker_.call<protocol::DescribeLogDirsResponse>(protocol::DescribeLogDirsRequest{std::nullopt}, 4);
+  protocol::check(response != nullptr, "a running broker describes its directories");
+  std::map<std::string, DescribedUse> directories;
+  for (const auto& result : response->message.results) {
+    DescribedUse& use = directories[std::string(result.log_dir)];
+    for (const auto& topic : result.topics) {
+      for (const auto& each : topic.partitions) {
+        use.partitions.insert({std::string(topic.name), each.partition_index});
+        use.bytes += each.partition_size;
+        use.is_move_target = use.is_move_target || each.is_future_key;
+      }
+    }
+  }
+  return directories;
 }
 
 }  // namespace braid::broker

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/directories/disks/volumes.h"
+#include "broker/directories/testing/machine/call_stalls.h"
 #include "storage/env/split_mix.h"
 #include "storage/testing/env/memory_file_system.h"
 
@@ -27,11 +28,12 @@ struct FaultyDisk {
   bool hung = false;
 };
 
-/// Disks in memory that can hang, fail, fill up, lose power and be replaced.
+/// Disks in memory that can stall, hang, fail, fill up, lose power and be replaced.
 class FaultyVolumes final : public Volumes {
  public:
-  FaultyVolumes(const std::vector<std::string>& paths, std::uint64_t seed);
+  FaultyVolumes(const std::vector<std::string>& paths, std::uint64_t capacity_bytes, std::uint64_t seed);
 
+  CallStalls& stalls() { return stalls_; }
   FaultyDisk& disk(const std::string& path) { return *mounted_.at(path); }
   /// Mounts another disk with these files, or an empty one.
   void replace(const std::string& path, std::unique_ptr<storage::MemoryFileSystem> files = nullptr);
@@ -49,7 +51,9 @@ class FaultyVolumes final : public Volumes {
   /// The disk of a path in or below its mount point, once it responds.
   protocol::Result<FaultyDisk*> reach(const std::string& path);
 
+  const std::uint64_t capacity_bytes_;
   storage::SplitMix random_;
+  CallStalls stalls_{random_.next()};
   std::vector<std::unique_ptr<FaultyDisk>> disks_;  // a failed store still uses one that was replaced
   std::map<std::string, FaultyDisk*> mounted_;
 };

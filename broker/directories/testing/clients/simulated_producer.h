@@ -9,17 +9,21 @@
 #include <set>
 #include <string>
 
-#include "broker/directories/testing/history.h"
-#include "broker/directories/testing/simulated_broker.h"
+#include "broker/directories/testing/clients/history.h"
+#include "broker/directories/testing/machine/simulated_broker.h"
 #include "storage/env/split_mix.h"
 
 namespace braid::broker {
+
+/// Sends one batch without a producer id, and returns whether it was acknowledged.
+bool write_plain_batch(SimulatedBroker& broker, History& history, const NamedPartition& partition, std::size_t bytes);
 
 /// A well-behaved producer, which retries as Kafka's clients do and records what it is told. For deterministic threads
 /// only.
 class SimulatedProducer {
  public:
-  enum class Kind : std::uint8_t { kIdempotent, kTransactionsV1, kTransactionsV2 };
+  /// A bulk producer is idempotent, and writes about 10 MB in a second.
+  enum class Kind : std::uint8_t { kIdempotent, kBulk, kTransactionsV1, kTransactionsV2 };
   /// All of it must outlive the producer.
   struct Surroundings {
     SimulatedBroker& broker;
@@ -47,6 +51,8 @@ class SimulatedProducer {
   bool end(bool commit);
 
   NamedPartition choose_partition();
+  bool is_transactional() const { return kind_ == Kind::kTransactionsV1 || kind_ == Kind::kTransactionsV2; }
+  bool may_have_expired() const;
   bool is_expected(protocol::ErrorCode error) const;
 
   const Surroundings with_;
@@ -56,6 +62,8 @@ class SimulatedProducer {
   protocol::ProducerId id_{-1};
   std::int16_t epoch_ = -1;
   protocol::Instant initialized_at_;
+  std::int64_t initialized_at_ms_ = 0;
+  std::int64_t downtime_ms_ = 0;  // as of then
   std::map<NamedPartition, std::int32_t> sequences_;
   std::shared_ptr<SeenTransaction> transaction_;
 };

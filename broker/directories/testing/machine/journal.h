@@ -13,7 +13,11 @@ inline constexpr std::string_view kViolationPrefix = "simulation violation: ";
 
 /// Records a fault or another event. `what` is a plural noun, and `detail` is only for the reader.
 void count_event(std::string_view what, std::string_view detail = {}, std::size_t count = 1);
+/// Counts an event that is too frequent for a line of its own. write_tallies() records the sums.
+void tally_event(const std::string& what);
+void write_tallies();
 void report_violation(std::string_view invariant, std::string_view detail);
+bool has_violations();
 /// All that was written to a file from `begin` on.
 std::string read_journal(int descriptor, std::size_t begin = 0);
 /// The same for this process's standard error, with every line that the broker has logged so far.

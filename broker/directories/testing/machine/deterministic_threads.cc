@@ -1,4 +1,4 @@
-#include "broker/directories/testing/deterministic_threads.h"
+#include "broker/directories/testing/machine/deterministic_threads.h"
 
 #include <dlfcn.h>
 #include <linux/futex.h>
@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstdarg>
 #include <ctime>
@@ -48,6 +49,7 @@ struct ThreadSchedule {
   storage::SplitMix order{0};
   storage::SplitMix entropy{0};
   std::int64_t now_ns = 1'000'000 * kSecondNs;
+  std::int64_t wall_offset_ns = kWallOffsetNs;
 };
 ThreadSchedule* schedule = nullptr;
 thread_local ScheduledThread* own_thread = nullptr;
@@ -97,7 +99,7 @@ bool block_until(const void* channel, std::int64_t deadline_ns) {
 std::int64_t deadline_ns_of(const timespec& time) {
   if (time.tv_sec >= kNeverNs / kSecondNs) return kNeverNs;
   const std::int64_t ns = time.tv_sec * kSecondNs + time.tv_nsec;
-  return ns >= kWallOffsetNs ? ns - kWallOffsetNs : ns;
+  return ns >= kWallOffsetNs ? ns - schedule->wall_offset_ns : ns;
 }
 
 /// Passes the turn on when a thread ends. It is the thread's first thread_local, so it is destroyed after all others.
@@ -155,7 +157,19 @@ protocol::Instant virtual_now() {
   return protocol::Instant(std::chrono::nanoseconds(schedule->now_ns += kClockReadNs));
 }
 
+protocol::WallTime virtual_wall_now() { return {(schedule->now_ns + schedule->wall_offset_ns) / 1'000'000}; }
+
+void shift_wall_clock(std::chrono::nanoseconds shift) { schedule->wall_offset_ns += shift.count(); }
+
+std::string own_thread_name() {
+  std::array<char, 16> name{};
+  protocol::check(::pthread_getname_np(::pthread_self(), name.data(), name.size()) == 0, "a thread has a name");
+  return name.data();
+}
+
 void pass_time(std::chrono::nanoseconds duration) { block_on(&duration, duration); }
+
+void suspend_threads(std::chrono::nanoseconds duration) { schedule->now_ns += duration.count(); }
 
 bool block_on(const void* channel, std::chrono::nanoseconds timeout) {
   return block_until(channel, schedule->now_ns + timeout.count());
@@ -266,8 +280,8 @@ long syscall(long number, ...) noexcept {
 int clock_gettime(clockid_t clock, timespec* time) noexcept {
   static auto* const real = scheduled::from_c_library<int(clockid_t, timespec*)>("clock_gettime");
   if (scheduled::own_thread == nullptr) return real(clock, time);
-  const std::int64_t ns =
-      scheduled::virtual_now().time_since_epoch().count() + (clock == CLOCK_REALTIME ? scheduled::kWallOffsetNs : 0);
+  const std::int64_t ns = scheduled::virtual_now().time_since_epoch().count() +
+                          (clock == CLOCK_REALTIME ? scheduled::schedule->wall_offset_ns : 0);
   *time = {ns / scheduled::kSecondNs, ns % scheduled::kSecondNs};
   return 0;
 }

@@ -4,8 +4,8 @@
 #include <list>
 #include <optional>
 
-#include "broker/directories/testing/history.h"
-#include "broker/directories/testing/simulated_broker.h"
+#include "broker/directories/testing/clients/history.h"
+#include "broker/directories/testing/machine/simulated_broker.h"
 
 namespace braid::broker {
 
@@ -24,7 +24,9 @@ class SimulatedConsumer {
   /// Nothing if the partition is not available.
   std::optional<PartitionOffsets> offsets(const NamedPartition& partition);
   /// Reads the partition's stable batches, and then the others. Nothing if a fetch fails.
-  std::optional<ServedBatches> read_all(const NamedPartition& partition);
+  std::optional<ServedPartition> read_all(const NamedPartition& partition, std::int64_t below = INT64_MAX);
+  /// The same with retries, because the log start may move meanwhile. A lasting failure is a violation.
+  std::optional<ServedPartition> read_available(const NamedPartition& partition);
 
   /// Fetches from the log start, and leaves the response unread, as a consumer whose socket is full does.
   void stall(const NamedPartition& partition);

@@ -1,11 +1,11 @@
-#include "broker/directories/testing/simulated_broker.h"
+#include "broker/directories/testing/machine/simulated_broker.h"
 
 #include <array>
 #include <chrono>
 #include <cstring>
 #include <utility>
 
-#include "broker/directories/testing/deterministic_threads.h"
+#include "broker/directories/testing/machine/deterministic_threads.h"
 #include "broker/runtime/spawn.h"
 #include "storage/env/mapped_file.h"
 

@@ -1,13 +1,21 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 
-#include "broker/directories/testing/history.h"
-#include "broker/directories/testing/simulated_broker.h"
+#include "broker/directories/testing/clients/history.h"
+#include "broker/directories/testing/machine/simulated_broker.h"
 
 namespace braid::broker {
+
+/// A directory as DescribeLogDirs shows it.
+struct DescribedUse {
+  std::set<NamedPartition> partitions;  // including internal ones
+  std::int64_t bytes = 0;
+  bool is_move_target = false;
+};
 
 /// The operator's requests, and the partitions that the operator wants to exist. For deterministic threads only.
 class SimulatedAdmin {
@@ -18,7 +26,7 @@ class SimulatedAdmin {
   const std::set<NamedPartition>& partitions() const { return partitions_; }
 
   // These three take effect by the end of the next successful apply().
-  void add_topic(std::int32_t partition_count);
+  void add_topic(std::int32_t partition_count, const TopicPolicy& policy);
   void add_partition(const std::string& topic);
   void remove_topic(const std::string& topic);
   /// Creates and deletes until the broker has the wanted partitions. Returns false if it must be called again.
@@ -29,6 +37,9 @@ class SimulatedAdmin {
   /// A throttled move stops after its first step. Returns whether the setting was altered.
   bool throttle_moves(bool is_throttled);
   bool delete_records(const NamedPartition& partition, std::int64_t below);
+  bool alter(const std::string& topic, const TopicPolicy& policy);
+  /// By path. The broker must be running.
+  std::map<std::string, DescribedUse> describe_directories();
 
  private:
   std::int32_t wanted_count(const std::string& topic) const;

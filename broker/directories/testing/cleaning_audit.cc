@@ -1,0 +1,170 @@
+#include "broker/directories/testing/cleaning_audit.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "broker/directories/testing/machine/deterministic_threads.h"
+#include "broker/directories/testing/machine/file_search.h"
+#include "broker/directories/testing/machine/journal.h"
+#include "broker/directories/testing/site_load.h"
+#include "broker/partition/hosted_store.h"
+#include "broker/replication/service/side_files.h"
+#include "storage/commitlog/format/log_geometry.h"
+
+namespace braid::broker {
+namespace {
+
+/// What a promise of "within one check" leaves for the work itself: a tick of the cleaner, and its I/O.
+constexpr std::chrono::milliseconds kCleaningLeeway = kSimulatedCheckInterval + std::chrono::milliseconds(1500);
+
+HostedStore& store_at_path(SimulatedSite& site, const std::string& path) {
+  HostedStore* const store =
+      std::ranges::find(site.broker.node()->stores.directories(), path, &LogDirectory::path)->store;
+  protocol::check(store != nullptr, "a healthy directory stays online");
+  return *store;
+}
+
+/// What the broker served at one moment, and so what it must clean from then on.
+class CleaningAudit {
+ public:
+  explicit CleaningAudit(SimulatedSite& site) : site_(site), end_serial_(site.history.next_serial()) {
+    for (const NamedPartition& partition : site_.admin.partitions()) {
+      served_[partition] = site_.consumer.read_available(partition).value_or(ServedPartition());
+      const std::int64_t retention_ms = site_.history.policy(partition.topic).retention_ms;
+      if (retention_ms >= 0)
+        expired_until_ms_[partition] = site_.calendar.has_expired_until_ms(retention_ms) - retention_ms / 16;
+    }
+    began_at_ = virtual_now();
+  }
+
+  void wait_for(std::int64_t promised_ms) const {
+    pass_time(began_at_ + std::chrono::milliseconds(promised_ms) + kCleaningLeeway - virtual_now());
+  }
+
+  void check_retention() const {
+    for (const auto& [partition, before] : served_) {
+      const std::optional<PartitionOffsets> offsets = site_.consumer.offsets(partition);
+      if (!offsets || offsets->start > before.start || before.batches.empty()) continue;
+      const auto expired = expired_until_ms_.find(partition);
+      if (expired != expired_until_ms_.end() && before.first_timestamp_ms < expired->second)
+        report_violation("expiry goes on", fmt::format("{} at offset {}, due {} ms before the wait", partition.text(),
+                                                       before.start, expired->second - before.first_timestamp_ms));
+      const std::int64_t limit_bytes = site_.history.policy(partition.topic).retention_bytes;
+      if (limit_bytes >= 0 && before.bytes > limit_bytes + limit_bytes / 16 + 2 * before.batch_bytes_max)
+        report_violation("retention.bytes is applied", fmt::format("{} has {} bytes", partition.text(), before.bytes));
+    }
+  }
+
+  void check_compaction() const {
+    for (const NamedPartition& partition : site_.admin.partitions()) {
+      if (!site_.history.policy(partition.topic).compacts) continue;
+      const ServedPartition served = site_.consumer.read_available(partition).value_or(ServedPartition());
+      std::set<std::string> keys;
+      for (const auto& [serial, batch] : served.batches)
+        if (serial < end_serial_ && !batch.is_aborted && !keys.insert(key_of_serial(serial)).second)
+          return report_violation("compaction keeps its deadline", batch_label(partition, serial));
+    }
+  }
+
+  /// Searches all files for the records that were not served, of the topics with at most this segment.ms.
+  void check_erasure(std::int64_t segment_ms) const {
+    if (!site_.history.has_segment_ms_within(segment_ms)) return;
+    count_event("searches for erased records");
+    std::string found;
+    for (const std::string& directory : site_.paths) {
+      if (keeps_unknown_partition(directory)) continue;
+      visit_files(*site_.volumes.disk(directory).files, "", [&](const std::string& path, storage::File& file) {
+        if (path.starts_with(kDiscardedDirectory)) return;  // erasure does not cover set-aside files
+        if (path == "reserve") return;  // it is never written, but a power loss may expose freed blocks in it
+        for (const auto& [serial, partition] : labels_in(whole_content(file)))
+          if (site_.history.policy(partition.topic).segment_ms <= segment_ms && must_be_erased(partition, serial))
+            found = fmt::format("{} in {}/{}", batch_label(partition, serial), directory, path);
+      });
+    }
+    if (!found.empty()) report_violation("a deleted record is erased by its deadline", found);
+  }
+
+ private:
+  /// Such a partition is set aside in place, and keeps its log files until the operator deletes it.
+  bool keeps_unknown_partition(const std::string& directory) const {
+    const storage::LogStore& log = store_at_path(site_, directory).log();
+    return site_.history.serial_at_last_loss() > 0 &&
+           std::ranges::any_of(log.partitions(), [&](storage::PartitionId stored) {
+             const storage::PartitionView view = log.view(stored);
+             return site_.broker.node()->registry.find(view.topic, view.queue.value) == nullptr;
+           });
+  }
+
+  /// What preceded the loss of a directory may be in a copy that is set aside, which erasure does not cover.
+  bool must_be_erased(const NamedPartition& partition, std::uint64_t serial) const {
+    const auto served = served_.find(partition);
+    return serial > site_.history.serial_at_last_loss() && serial < end_serial_ &&
+           (served == served_.end() || !served->second.batches.contains(serial));
+  }
+
+  SimulatedSite& site_;
+  const std::uint64_t end_serial_;
+  std::map<NamedPartition, ServedPartition> served_;
+  std::map<NamedPartition, std::int64_t> expired_until_ms_;  // long enough for a step of the log start to be due
+  protocol::Instant began_at_;
+};
+
+/// Describes a directory whose log files and segments take more than its live records allow, if there is one.
+std::string find_excess_space(SimulatedSite& site) {
+  constexpr std::int64_t kDeletedBytesPerPartition = 1 << 20;  // the head of its oldest segment
+  constexpr std::int64_t kFittedFileBytes = 4 << 20;
+  const SiteScenario& scenario = site.scenario;
+  const std::int64_t file_bytes =
+      std::cmp_less(scenario.file_bytes, scenario.volume_bytes) ? scenario.file_bytes : kFittedFileBytes;
+  for (const auto& [directory, use] : site.admin.describe_directories()) {
+    std::int64_t bytes = 0;
+    const storage::LogPosition end = store_at_path(site, directory).appended_end();
+    visit_files(*site.volumes.disk(directory).files, "", [&](const std::string& path, storage::File& file) {
+      const bool is_allocated_ahead = storage::log_file_position(path.substr(path.find('/') + 1)) >= end;
+      if (role_of_path(path) != FileRole::kOther && !is_allocated_ahead)
+        bytes += static_cast<std::int64_t>(*file.allocated_bytes());
+    });
+    const std::int64_t bytes_max = use.bytes * 3 / 2 + std::ssize(use.partitions) * kDeletedBytesPerPartition +
+                                   (scenario.layout == "commitlog" ? 3 * file_bytes : kDeletedBytesPerPartition);
+    if (bytes > bytes_max)
+      return fmt::format("{} holds {} bytes for {} live ones, above {}", directory, bytes, use.bytes, bytes_max);
+  }
+  return {};
+}
+
+}  // namespace
+
+void audit_cleaning(SimulatedSite& site) {
+  const auto has_no_moves = [&] {
+    return std::ranges::none_of(site.admin.describe_directories(),
+                                [](const auto& each) { return each.second.is_move_target; });
+  };
+  if (!poll_until(has_no_moves, kRecoveryPatience)) return report_violation("every move ends", "");
+  const CleaningAudit audit(site);
+  std::optional<SiteLoad> load;
+  if (site.random.chance(1, 2))
+    load.emplace(site).add_producer(SimulatedProducer::Kind::kIdempotent, site.admin.partitions());
+  count_event("audits of cleaning", load ? "under load" : "idle");
+  audit.wait_for(0);
+  audit.check_retention();
+  for (const std::int64_t segment_ms : kSimulatedSegmentMs) {
+    audit.wait_for(segment_ms);
+    audit.check_erasure(segment_ms);
+  }
+  static_assert(kSimulatedSegmentMs.back() >= 2 * kSimulatedCompactionLagMs, "the lag, and the wait for a gap");
+  audit.check_compaction();
+  load.reset();
+
+  if (site.history.serial_at_last_loss() > 0) return;  // copies that are set aside take space too
+  count_event("checks of the space bound");
+  if (!poll_until([&] { return find_excess_space(site).empty(); }, std::chrono::seconds(30)))
+    report_violation("the disk holds at most 1.5 times the live bytes and three files", find_excess_space(site));
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,47 @@
+#include "broker/directories/testing/machine/pacing_watch.h"
+
+#include <fmt/format.h>
+
+#include <chrono>
+
+#include "broker/directories/testing/machine/deterministic_threads.h"
+#include "broker/directories/testing/machine/journal.h"
+#include "storage/env/io_scheduler.h"
+
+namespace braid::broker {
+namespace {
+
+/// This much takes 8 ms of a cloud volume, which is about what a durable write may wait.
+constexpr std::uint64_t kUnpacedBurstBytesMax = std::uint64_t{1} << 20;
+constexpr std::chrono::milliseconds kUnpacedBurstTime{20};
+constexpr std::chrono::milliseconds kLogIsBusyAfterSync{500};
+
+/// A stated exception counts as unpaced, so that none can cover bulk I/O.
+bool takes_its_turn(const storage::File& file) {
+  return file.is_paced() || storage::IoPermit::is_held() ||
+         storage::UnpacedIo::reason() == storage::UnpacedIo::kWriteBackFollows;
+}
+
+bool writes_the_log(const std::string& thread) { return thread == "braid-writer" || thread == "braid-io"; }
+
+}  // namespace
+
+void PacingWatch::note_sync() {
+  if (writes_the_log(own_thread_name())) log_synced_at_ = virtual_now();
+}
+
+void PacingWatch::note_transfer(const storage::File& file, std::string_view path, std::uint64_t bytes) {
+  const protocol::Instant now = virtual_now();
+  if (now - log_synced_at_ > kLogIsBusyAfterSync || takes_its_turn(file)) return;
+  const std::string thread = own_thread_name();
+  if (writes_the_log(thread)) return;
+  Burst& burst = bursts_[thread];
+  if (now - burst.began_at > kUnpacedBurstTime) burst = {now};
+  burst.bytes += bytes;
+  if (burst.bytes <= kUnpacedBurstBytesMax) return;
+  report_violation("bulk I/O beside the log is paced", fmt::format("{} bytes by {}, last in {} ({})", burst.bytes,
+                                                                   thread, path, storage::UnpacedIo::reason()));
+  burst = {};
+}
+
+}  // namespace braid::broker
