@@ -12,6 +12,7 @@
   neighbour     franz-go, while another program keeps writing a temporary file of 100 MiB on the same file system
   reused        franz-go in a reused log file, only on one broker; the other cases run in a new one
   partitions    franz-go with --many-partitions
+  retention     only if named: one Braid broker in steady retention on volumes of --retention-gib, and then beside reads
 
 It needs root and FUSE. A figure is bold if the client waits more than two disk latencies longer than on Kafka.
 """
@@ -21,7 +22,7 @@ import contextlib
 import dataclasses
 from collections.abc import Callable, Iterator
 
-from bench import arguments, cluster_events, method, site_cases
+from bench import arguments, cluster_events, method, site_cases, site_retention
 from bench.deployment import Deployment, Volumes
 from bench.lab import Run
 from bench.processes import MIB, output_of
@@ -74,12 +75,13 @@ def latencies(text: str) -> list[float]:
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
-    arguments.add_names(parser, "--cases", CASES)
+    arguments.add_names(parser, "--cases", [*CASES, "retention"], CASES)
     arguments.add(parser, "--latencies", latencies, "0.7,2.5", "of the volumes, in ms")
     arguments.add(parser, "--brokers", arguments.counts, "1,3", "cluster sizes; every broker has a volume and a replica of each partition")
     arguments.add(parser, "--site-rate", arguments.count, 5000, "records per second")
     arguments.add(parser, "--site-topics", arguments.count, 20, f"topics of {cluster_events.PARTITIONS_PER_TOPIC} partitions")
     arguments.add(parser, "--many-partitions", arguments.count, 2400, "for the case partitions, rounded up to a multiple of the topics")
+    arguments.add(parser, "--retention-gib", arguments.counts, "2,8,24", "volume sizes for the case retention")
     arguments.add(parser, "--commits", arguments.count, 4000, "for the case pipelined")
     arguments.add(parser, "--seconds", arguments.positive, 2, f"of each measurement; neighbour and partitions take {LONG_CASE_FACTOR} times as long")
     arguments.add(parser, "--warm-up", arguments.non_negative, 0.5, "seconds before each measurement; some clients get a multiple")
@@ -89,8 +91,9 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 def download(options: argparse.Namespace) -> None:
     """Raises fetched.NotRun."""
-    franz_go()
-    librdkafka("plain")
+    if set(options.cases) & set(CASES):
+        franz_go()
+        librdkafka("plain")
     if "java" in options.cases:
         java()
 
@@ -99,9 +102,13 @@ def volumes(latency_ms: float) -> Volumes:
     return Volumes(dataclasses.replace(CLOUD, latency_ms=latency_ms), default_gib(), has_room_for_others=True)
 
 
+def programs_of(options: argparse.Namespace) -> dict[str, str]:
+    return {"Braid": "", **({"baseline": options.baseline} if options.baseline else {})}
+
+
 def columns_of(options: argparse.Namespace) -> dict[str, Column]:
     """By the name of the turn."""
-    programs = {"Braid": "", **({"baseline": options.baseline} if options.baseline else {})}
+    programs = programs_of(options)
     columns = {f"{name} at {latency:g} ms": Column(name, (latency,), program) for latency in options.latencies for name, program in programs.items()}
     return columns if options.no_kafka else {**columns, KAFKA: Column(KAFKA, tuple(options.latencies))}
 
@@ -176,6 +183,10 @@ def measure(run: Run) -> None:
     options, fastest = run.options, min(run.options.latencies)
     run.results.note(f"The producers send {options.site_rate:,} records/s to {options.site_topics * cluster_events.PARTITIONS_PER_TOPIC:,} partitions. "
                      f"Each broker has its own **modelled disk** with {CLOUD.iops:,} IOPS and {CLOUD.mib_per_second} MiB/s.")
+    if "retention" in options.cases:
+        site_retention.measure(run, programs_of(options))
+    if not set(options.cases) & set(CASES):
+        return
     if not options.no_kafka:
         run.results.note(f"Kafka does not fsync. Its figures come from volumes with {fastest:g} ms in every table.")
     for brokers in options.brokers:

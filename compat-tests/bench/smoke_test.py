@@ -78,6 +78,13 @@ class Smoke(unittest.TestCase):
         self.assertEqual({tuple(cells) for cells in output.values()}, {("Braid", "baseline")})
         self.assertGreater(min(sample for cells in output.values() for samples in cells.values() for sample in samples), 0)
 
+    @unittest.skipIf(missing_requirement(), missing_requirement())
+    def test_json_of_the_site_in_retention(self):
+        output = self.output_of("site --cases retention --retention-gib 1 --no-kafka")
+        self.assertIn("steady: disk reads, KiB, retention on 1 GiB at 0.7 ms", output)
+        for phase in ("steady", "lagging", "cold-one", "cold-all"):
+            self.assertGreater(min(output[f"{phase}: write p99, ms, retention on 1 GiB at 0.7 ms"]["Braid"]), 0)
+
     def test_json_of_cluster_events(self):
         self.require_producers()
         output = {row: cells["braid"] for row, cells in self.output_of("cluster events --no-kafka").items() if "disk reads" not in row}
