@@ -14,7 +14,7 @@ namespace braid::broker {
 class NarrowStore final : public storage::MemoryStore {
  public:
   storage::Result<storage::Reservation> reserve(std::size_t size, storage::Purpose purpose) override {
-    if (refusal) return make_error_code(*refusal);
+    if (refusal && purpose <= last_refused) return make_error_code(*refusal);
     return MemoryStore::reserve(size, purpose);
   }
   storage::Progress progress() const override {
@@ -28,6 +28,7 @@ class NarrowStore final : public storage::MemoryStore {
     return MemoryStore::read(plan);
   }
   std::optional<storage::StorageErrc> refusal;
+  storage::Purpose last_refused = storage::Purpose::kEssential;
   std::atomic<std::optional<storage::StorageErrc>> read_failure{std::nullopt};
   std::atomic<std::int64_t> stuck_at = -1;       // nothing behind it is durable
   std::atomic<std::int64_t> sync_stuck_at = -1;  // nothing behind it is synced

@@ -292,12 +292,14 @@ class Health(unittest.TestCase):
         server.settimeout(PATIENCE_SECONDS)
         environment = clean_environment({"PATH": f"{folder}:/usr/bin:/bin", "TMPDIR": "/no/such/folder", "BRAID_CONFIG": "/dev/null",
                                          "KAFKA_HTTP_LISTENER": f"127.0.0.1:{server.getsockname()[1]}"})
-        for reasons, code in ((["the disk is full"], 0), (["the broker is fenced", "the disk is full"], 1), (["replicas are catching up"], 1)):
-            body = json.dumps({"ready": False, "reasons": reasons}, separators=(",", ":"))
+        full = ["the disk is full"]
+        for reasons, code in (([], 0), (full, 0), (["the broker is fenced", *full], 1), (["replicas are catching up"], 1)):
+            status = "503 Unavailable" if reasons else "200 OK"
+            body = json.dumps({"ready": not reasons, "reasons": reasons, "warnings": full}, separators=(",", ":"))
             with subprocess.Popen(["sh", folder / "health"], env=environment, stdout=subprocess.PIPE, text=True) as check, server.accept()[0] as connection:
                 connection.recv(4096)
-                connection.sendall(f"HTTP/1.1 503 Unavailable\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
-                self.assertIn(reasons[0], check.communicate(timeout=PATIENCE_SECONDS)[0])
+                connection.sendall(f"HTTP/1.1 {status}\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
+                self.assertIn((reasons or full)[0], check.communicate(timeout=PATIENCE_SECONDS)[0])
                 self.assertEqual(check.returncode, code)
 
     def reason(self, server, timeout_ms):

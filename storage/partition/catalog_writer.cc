@@ -122,13 +122,16 @@ Result<void> CatalogWriter::commit(const Logs& logs) {
 
 /// Makes the segments durable with their indexes.
 Result<void> CatalogWriter::sync(const SegmentList& segments, std::size_t partition_count) {
+  // The last blocks belong to deletions. Recovery rebuilds an index that is shorter than the catalog says.
+  if (budget_.is_exhausted())
+    return pool_.run(segments.size(), [&](std::size_t i) { return segments[i]->sync_log(); }, kCheckpointThreads);
   if (partition_count > separate_syncs_max_)
     TRY_DO(pool_.run(segments.size(), [&](std::size_t i) { return segments[i]->write_back(); }, kCheckpointThreads));
   return pool_.run(segments.size(), [&](std::size_t i) { return segments[i]->sync(); }, kCheckpointThreads);
 }
 
-Result<void> CatalogWriter::set_run_state(RunState state, bool with_checkpoint) {
-  if (with_checkpoint) TRY_DO(checkpoint());
+Result<void> CatalogWriter::set_run_state(RunState state) {
+  TRY_DO(checkpoint());  // the epochs that recovery started may still be missing from the catalog
   const std::lock_guard commit_lock(commit_mutex_);
   return catalog_.set_run_state(state);
 }

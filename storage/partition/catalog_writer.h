@@ -13,6 +13,7 @@
 #include "storage/env/file_system.h"
 #include "storage/partition/catalog.h"
 #include "storage/partition/io_pool.h"
+#include "storage/partition/write_budget.h"
 #include "storage/partition/write_queue.h"
 
 namespace braid::storage {
@@ -23,13 +24,14 @@ namespace braid::storage {
 class CatalogWriter {
  public:
   /// The arguments must outlive this object.
-  CatalogWriter(FileSystem& files, Catalog& catalog, IoPool& pool, std::size_t separate_syncs_max)
-      : files_(files), catalog_(catalog), pool_(pool), separate_syncs_max_(separate_syncs_max) {}
+  CatalogWriter(FileSystem& files, Catalog& catalog, IoPool& pool, const WriteBudget& budget,
+                std::size_t separate_syncs_max)
+      : files_(files), catalog_(catalog), pool_(pool), budget_(budget), separate_syncs_max_(separate_syncs_max) {}
 
   /// Performs the changes with one catalog commit. Without `create_files`, new partitions get no files yet.
   Result<void> apply(std::span<const PartitionChange> changes, bool create_files);
-  /// Commits the state. The checkpoint before it stores the epochs that recovery has started.
-  Result<void> set_run_state(RunState state, bool with_checkpoint = true);
+  /// Takes a checkpoint and then commits the state.
+  Result<void> set_run_state(RunState state);
 
   /// Includes the partition in the next checkpoint.
   void mark_changed(const std::shared_ptr<PartitionLog>& log);
@@ -60,6 +62,7 @@ class CatalogWriter {
   FileSystem& files_;
   Catalog& catalog_;
   IoPool& pool_;
+  const WriteBudget& budget_;
   const std::size_t separate_syncs_max_;
 
   std::mutex commit_mutex_;  // held while waiting for the disk; taken before mutex_

@@ -113,9 +113,9 @@ class PartitionStore final : public LogStore, public BackgroundWork {
   FileCache cache_;
   IoPool pool_;
   Catalog catalog_;
-  CatalogWriter catalog_writer_;
   SpaceReserve space_reserve_;
   WriteBudget budget_;
+  CatalogWriter catalog_writer_;
   WriteQueue queue_;
   PartitionWriter writer_;
   std::atomic<std::uint64_t> served_bytes_{0};  // from files

@@ -15,9 +15,9 @@ PartitionStore::PartitionStore(FileSystem& files, const PartitionOptions& option
       cache_(files_, options.open_files_max),
       pool_(options.io_threads),
       catalog_(files_, options.catalog_slack_bytes),
-      catalog_writer_(files_, catalog_, pool_, options.separate_syncs_max),
       space_reserve_(files_),
       budget_(files_, space_reserve_, options.buffer_bytes),
+      catalog_writer_(files_, catalog_, pool_, budget_, options.separate_syncs_max),
       writer_({options_, pool_, queue_, budget_, space_reserve_, catalog_writer_}),
       recent_(options.recent_bytes) {}
 
@@ -43,13 +43,10 @@ Result<std::unique_ptr<PartitionStore>> PartitionStore::open(FileSystem& files, 
   }
   TRY_DO(store->space_reserve_.load());
   TRY_DO(store->budget_.measure());
-  // Deletions then get the blocks of the text files, and no checkpoint takes them for indexes.
-  const bool is_exhausted = store->budget_.is_exhausted() && !options.rebuild;
-  if (is_exhausted) {
+  if (store->budget_.is_exhausted()) {  // deletions get the blocks of the text files
     for (const RecoveredPartition& partition : recovered) TRY_DO(remove_text_files(files, partition.log->directory()));
   }
-  const bool has_new_epochs = options.raises_epochs && store->catalog_.run_state() == RunState::kAsyncWrites;
-  TRY_DO(store->writer_.start(!is_exhausted || has_new_epochs));
+  TRY_DO(store->writer_.start());
   TRY_DO(store->budget_.measure());
   store->recovery_read_bytes_ = store->files_.read_bytes();
   store->recovered_bytes_ = store->size_bytes();
@@ -61,7 +58,6 @@ Result<void> PartitionStore::close() {
   const Result<void> drained = writer_.drain();
   if (drained.has_error()) return progress().failed ? drained : protocol::ok();  // what is left was never acknowledged
   while (catalog_writer_.has_obsolete()) TRY_DO(catalog_writer_.delete_obsolete());
-  if (budget_.is_exhausted()) return protocol::ok();  // the next open recovers
   const Result<void> closed = catalog_writer_.set_run_state(RunState::kClosed);
   return is_disk_full(closed) ? protocol::ok() : closed;  // the next open then recovers
 }

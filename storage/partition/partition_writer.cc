@@ -9,9 +9,8 @@
 
 namespace braid::storage {
 
-Result<void> PartitionWriter::start(bool with_checkpoint) {
+Result<void> PartitionWriter::start() {
   const std::lock_guard lock(write_mutex_);
-  starts_with_checkpoint_ = with_checkpoint;
   groups_.emplace_back();
   return write_queued();
 }
@@ -80,7 +79,7 @@ Result<void> PartitionWriter::write_queued() {
 Result<void> PartitionWriter::write_group(WriteGroup& group) {
   if (const RunState state = group.has_async_writes ? RunState::kAsyncWrites : RunState::kSyncWrites;
       state > run_state_) {
-    TRY_DO(parts_.catalog.set_run_state(state, starts_with_checkpoint_));
+    TRY_DO(parts_.catalog.set_run_state(state));
     run_state_ = state;
   }
   const std::int64_t bytes = group.end.value - written_;

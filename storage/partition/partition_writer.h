@@ -35,7 +35,7 @@ class PartitionWriter final : public ConcurrentWork {
   explicit PartitionWriter(const Parts& parts) : parts_(parts) {}
 
   /// Records in the catalog that the store is open. This finds an exceeded quota before any batch is accepted.
-  Result<void> start(bool with_checkpoint);
+  Result<void> start();
 
   // As in LogStore.
   Progress progress() const;
@@ -80,7 +80,6 @@ class PartitionWriter final : public ConcurrentWork {
   mutable std::mutex write_mutex_;  // contended only when the lane truncates a partition
   std::list<WriteGroup> groups_;
   RunState run_state_ = RunState::kClosed;
-  bool starts_with_checkpoint_ = true;
   bool has_news_ = false;  // for the lane, which write_out() reports as Step::kWorked
   std::optional<protocol::Instant> sync_at_;
   std::int64_t sync_started_ = 0;  // the written position when the last periodic sync was due

@@ -100,7 +100,7 @@ class CommitLogSpace final : public LayoutSpace {
     };
   }
   std::int64_t reserve_bytes() const override { return store_.background().space_reserve().held_bytes(); }
-  Result<void> release_reserve() override { return store_.background().space_reserve().release(); }
+  Result<void> release_reserve() override { return store_.background().space_reserve().lend(); }
   std::int64_t resuming_bytes(std::int64_t /*disk_bytes*/) const override {
     return store_.background().resuming_bytes();
   }

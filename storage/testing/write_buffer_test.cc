@@ -67,4 +67,17 @@ TEST(WriteBuffer, ReplicationCannotUseTheSpaceForDeletions) {
   EXPECT_TRUE(room.reserve(kBatchBytes, Purpose::kEssential).has_value());
 }
 
+TEST(WriteBuffer, OnAFullDiskEachPurposeLeavesBlocksForTheLaterOnes) {
+  LogRoom::Options options = room_options();
+  options.essential_bytes = 40 * kBatchBytes;
+  LogRoom room(options, LogPosition{kSuperblockBytes});
+  room.prepared(LogPosition{kSuperblockBytes + kEntryHeaderBytes + options.essential_bytes});
+  std::vector<Reservation> held;
+  EXPECT_EQ(take_all(room, Purpose::kProduce, held), 0);
+  EXPECT_EQ(take_all(room, Purpose::kCommit, held), 10);
+  EXPECT_EQ(room.wanted_bytes(Purpose::kUpkeep), 0) << "a commit does not ask for the whole reserve";
+  EXPECT_EQ(take_all(room, Purpose::kUpkeep, held), 10);
+  EXPECT_EQ(take_all(room, Purpose::kEssential, held), 20);
+}
+
 }  // namespace braid::storage::write_buffer_test

@@ -137,8 +137,10 @@ TEST(GroupDisk, WhileTheDiskIsFullNobodyWaitsBehindTheFirst) {
   GroupNode node(kQuick, &store);
   node.find_coordinator();
   create_topic(node, "t");
-  store.refusal = storage::StorageErrc::disk_full;
+  store.refusal = storage::StorageErrc::not_yet;
   send_commit(node, 2);
+  node.run_until([&] { return node.log_of_g().decision_waits(); });
+  store.refusal = storage::StorageErrc::disk_full;
   node.run_until([&] { return node.log_of_g().disk_is_full(); });
   send_fetch(node);
   node.run_until([&] { return node.waiting_answers() == 1; });
@@ -147,6 +149,50 @@ TEST(GroupDisk, WhileTheDiskIsFullNobodyWaitsBehindTheFirst) {
   node.answer();
   node.answer();
   EXPECT_EQ(fetch(node).offset, 2);
+}
+
+TEST(GroupDisk, WithoutSpaceForCommitsAGroupCanStillBeReadLeftAndDeleted) {
+  NarrowStore store;
+  GroupNode node(kQuick, &store);
+  node.find_coordinator();
+  create_topic(node, "t");
+  commit(node, 1);
+  const Membership member = join_fully(node);
+  sync(node, member);
+  store.refusal = storage::StorageErrc::disk_full;
+  store.last_refused = storage::Purpose::kCommit;
+  EXPECT_EQ(commit(node, 2, {.as = member}), ErrorCode::kCoordinatorNotAvailable);
+  EXPECT_EQ(join(node).error, ErrorCode::kCoordinatorNotAvailable);
+  EXPECT_EQ(heartbeat(node, member), ErrorCode::kNone);
+  EXPECT_EQ(fetch(node).offset, 1);
+  EXPECT_EQ(leave(node, member.id), ErrorCode::kNone);
+  EXPECT_EQ(delete_group(node), ErrorCode::kNone);
+  store.last_refused = storage::Purpose::kUpkeep;
+  EXPECT_EQ(delete_topic(node, "t"), ErrorCode::kNone);
+}
+
+TEST(GroupDisk, OffsetsDoNotExpireWhileCommitsAreRefused) {
+  NarrowStore store;
+  GroupNode node(quick({{"offsets.retention.check.interval.ms", "1"}}), &store);
+  node.find_coordinator();
+  create_topic(node, "t");
+  const auto is_stored = [&] { return node.log_of_g().machine().durable().find_offset("g", "t", 0) != nullptr; };
+  const OffsetCommitRequest::Partition partition;
+  const OffsetCommitRequest::Topic topic{"t", {}, {&partition, 1}};
+  OffsetCommitRequest request;
+  request.group_id = "g";
+  request.retention_time_ms = 0;
+  request.topics = {&topic, 1};
+  node.send(frame_of(request, 4));
+  node.run_until(is_stored);
+  store.refusal = storage::StorageErrc::disk_full;
+  store.last_refused = storage::Purpose::kCommit;
+  int turns = 0;
+  node.run_until([&] { return ++turns > 100; });
+  EXPECT_TRUE(is_stored());
+  store.refusal.reset();
+  EXPECT_TRUE(node.log_of_g().skips_expiry_check(100)) << "the group gets time to commit again";
+  node.run_until([&] { return !is_stored(); });
 }
 
 /// The next `failures_left` reads of a coordinator's load fail.
@@ -246,19 +292,19 @@ TEST(GroupDisk, NobodyWaitsForTheDiskLongerThanACommitMay) {
       {"OffsetDelete", false, [](GroupNode& node, const Membership&) { return delete_offset(node); }},
       {"OffsetFetch", false,
        [](GroupNode& node, const Membership&) {
-         commit(node, 2);
+         delete_offset(node);
          for (const std::int16_t version : std::initializer_list<std::int16_t>{1, 2, 8})
            EXPECT_EQ(fetch(node, version).error, ErrorCode::kCoordinatorNotAvailable) << version;
          return fetch(node).error;
        }},
       {"DescribeGroups", false,
        [](GroupNode& node, const Membership&) {
-         commit(node, 2);
+         delete_offset(node);
          return describe(node).error;
        }},
       {"ListGroups", false,
        [](GroupNode& node, const Membership&) {
-         commit(node, 2);
+         delete_offset(node);
          return node.ask<ListGroupsResponse>(ListGroupsRequest{}, 5).error_code;
        }},
   };

@@ -4,6 +4,7 @@
 
 #include "broker/config/excerpt.h"
 #include "broker/logging/log.h"
+#include "broker/partition/hosted_store.h"
 
 namespace braid::broker {
 
@@ -34,7 +35,8 @@ void GroupLog::tick() {
 }
 
 bool GroupLog::skips_expiry_check(std::int64_t checks_max) {
-  if (disk_is_full() || !admits_commit()) {
+  // A disk that refuses records may have refused commits since the last check, although it has space for one now.
+  if (!admits_commit() || !partition().store().has_space_for(storage::Purpose::kProduce)) {
     expiry_checks_to_skip_ = std::min(expiry_checks_to_skip_ + 1, checks_max);
     return true;
   }

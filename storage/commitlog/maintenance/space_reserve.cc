@@ -31,8 +31,11 @@ Result<std::uint64_t> occupied_bytes(File& file) {
 /// volume. A full disk is not an error here: it would postpone the tasks that free space.
 class GrowReserve final : public StoreChore {
  public:
-  GrowReserve(FileSystem& files, std::int64_t bytes, std::int64_t bytes_max)
-      : files_(files), bytes_(static_cast<std::uint64_t>(bytes)), bytes_max_(static_cast<std::uint64_t>(bytes_max)) {}
+  GrowReserve(FileSystem& files, std::int64_t bytes, std::int64_t bytes_max, bool only_measures)
+      : files_(files),
+        bytes_(static_cast<std::uint64_t>(bytes)),
+        bytes_max_(static_cast<std::uint64_t>(bytes_max)),
+        only_measures_(only_measures) {}
   bool succeeded() const { return succeeded_; }
   std::int64_t found_bytes() const { return found_bytes_; }
   std::int64_t available_bytes() const { return available_bytes_; }
@@ -52,7 +55,7 @@ class GrowReserve final : public StoreChore {
     if (held >= bytes_) return protocol::ok();
     TRY(const DiskSpace space, files_.space());
     available_bytes_ = static_cast<std::int64_t>(std::min(space.available_bytes, 2 * bytes_));
-    if (space.available_bytes + held < 2 * bytes_) return file_error(ENOSPC);
+    if (only_measures_ || space.available_bytes + held < 2 * bytes_) return file_error(ENOSPC);
     const Result<void> occupied = occupy_space(*file, bytes_);
     if (occupied.has_error()) TRY_DO(file->truncate(held));
     return occupied;
@@ -61,6 +64,7 @@ class GrowReserve final : public StoreChore {
   FileSystem& files_;
   const std::uint64_t bytes_;
   const std::uint64_t bytes_max_;
+  const bool only_measures_;
   std::int64_t found_bytes_ = 0;
   std::int64_t available_bytes_ = 0;
   bool succeeded_ = false;
@@ -142,7 +146,7 @@ std::unique_ptr<StoreChore> SpaceReserve::next_chore(std::int64_t log_bytes, Vol
   const bool is_too_small =
       log_bytes / 4 >= kSpaceReserveBytesMin && bytes > std::min<std::int64_t>(held_bytes_, whole_bytes_);
   if (now < retry_at_ || (!is_released() && !is_too_small)) return nullptr;
-  auto task = std::make_unique<GrowReserve>(files_, bytes, volume.reserve_bytes_max());
+  auto task = std::make_unique<GrowReserve>(files_, bytes, volume.reserve_bytes_max(), is_lent_.exchange(false));
   task->then([this, &done = *task, bytes, now, releases = releases_.load(), used = used_bytes_](bool /*disk_full*/) {
     // After a restart on a full disk, the task finds what the last run reserved.
     const std::int64_t held = done.succeeded() ? bytes : done.found_bytes();

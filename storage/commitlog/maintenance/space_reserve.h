@@ -31,6 +31,12 @@ class SpaceReserve {
   Result<void> load();
   /// Any thread. Deletes the file.
   Result<void> release();
+  /// Any thread. As release(), for a job that is about to use the space: the next attempt to restore the file is left
+  /// out.
+  Result<void> lend() {
+    is_lent_ = true;
+    return release();
+  }
   /// Any thread. Frees ever larger parts for as long as `attempt`, which has just lacked space, still does.
   /// Another program could take all that is freed beyond that.
   Result<void> release_until(const std::function<Result<void>()>& attempt);
@@ -56,6 +62,7 @@ class SpaceReserve {
   // Counters rather than a flag, because the writer may release the file while a task restores it.
   std::atomic<std::uint64_t> releases_{0};
   std::atomic<std::uint64_t> restored_releases_{0};
+  std::atomic<bool> is_lent_{false};
   std::atomic<std::int64_t> held_bytes_{0};
   std::atomic<std::int64_t> whole_bytes_{0};  // the size that the file has or should have
   std::int64_t used_bytes_ = 0;

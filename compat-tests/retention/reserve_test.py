@@ -1,0 +1,104 @@
+"""Clients of a broker whose full disk has only the space left that deletions need, and a volume that reports no size."""
+
+import contextlib
+import json
+import shutil
+import unittest
+
+from harness.broker import PROGRAM, TEST_DEFAULTS, BraidProcess, eventually, run
+from harness.cluster_admin import Admin
+from harness.disks import BATCH, STORAGE_ERROR, fill, small_disk, until_refused
+from harness.group_calls import GroupClient, refusal
+from harness.http_pages import ON, get, http_port
+from harness.records_on_the_wire import delete_records, produce
+from harness.releases import released_program
+from harness.server_process import HOST, reserve_port
+from harness.transaction_calls import Producer, Session
+
+LAST_RELEASE_WITHOUT_SHARES = "b689b7fa"  # 0.5.0
+COORDINATOR_NOT_AVAILABLE, TOPIC = 15, 2
+
+
+class SmallVolume(unittest.TestCase):
+    def prepare(self, size_mib: int, program: str = PROGRAM) -> None:
+        self.disk, self.port, self.commits = self.enterContext(small_disk(size_mib)), reserve_port(), 0
+        settings = {**TEST_DEFAULTS, **ON, "log.dirs": self.disk / "data", "listeners": f"PLAINTEXT://{HOST}:{self.port}", "log.retention.ms": -1}
+        self.broker = BraidProcess(self.enterContext(small_disk(16)) / "broker", settings)  # its log needs space
+        self.addCleanup(self.broker.kill)
+        self.admin = Admin(self.port)
+        self.start(program)
+        self.assertEqual([self.admin.create(name, 1) for name in ("kept", "large")], [0, 0])
+        self.client.find_coordinator("g")
+
+    def start(self, program: str) -> None:
+        self.broker.program = program
+        self.broker.start()
+        self.client = self.enterContext(GroupClient(self.port))
+
+    def commit_until_refused(self, groups: int) -> None:
+        while not (error := refusal(self.client.commit, f"g{self.commits % groups}", "kept", {0: 7}, metadata="m" * 4000)):
+            self.commits += 1
+        self.assertEqual(error, COORDINATOR_NOT_AVAILABLE)
+
+    def delete_and_resume(self) -> None:
+        self.assertEqual(self.admin.configure(TOPIC, "large", {"retention.bytes": 1 << 41}), 0)
+        self.assertEqual(delete_records(self.client, "large", 1), 1)
+        self.assertEqual(self.admin.delete("large"), 0)
+        eventually(lambda: produce(self.client, "kept", 0, batch=BATCH).error == 0, "records to be accepted")
+        eventually(lambda: refusal(self.client.commit, "g0", "kept", {0: 8}) == 0, "commits to be accepted")
+        self.assertEqual(self.client.committed("g0", "kept", [0]), {0: 8})
+
+
+class Reserve(SmallVolume):
+    def test_open_transactions_end_and_deletions_work_after_commits_are_refused(self) -> None:
+        self.prepare(64)
+        session = self.enterContext(contextlib.closing(Session(self.port)))
+        producer = Producer(session, "open")
+        producer.send("kept", "in a transaction")
+        self.assertEqual(until_refused(self.client, "large"), STORAGE_ERROR)
+        eventually(lambda: "warnings" in json.loads(get(self.broker, "/readyz")[1]), "the full disk to be noticed")
+        health = run("health", "--address", f"{HOST}:{http_port(self.broker)}")
+        self.assertEqual((health.returncode, health.stdout), (10, "not ready: the disk is full\n"))
+        self.assertEqual(get(self.broker, "/readyz")[0], 200, "a load balancer keeps a single broker")
+
+        def refuses_new_transactions() -> bool:
+            self.commit_until_refused(groups=1 << 30)
+            response = self.admin.call("init_producer_id", 4, transactional_id="new", transaction_timeout_ms=60_000)
+            return bool(response["error_code"] == COORDINATOR_NOT_AVAILABLE)
+
+        eventually(refuses_new_transactions, "the space for commits to be used up")
+        self.assertGreater(self.commits, 30)
+        producer.end(True)
+        self.assertEqual(session.values("kept"), ["in a transaction"])
+        self.assertEqual(self.client.committed("g0", "kept", [0]), {0: 7})
+        self.delete_and_resume()
+
+    def test_a_volume_without_a_size_accepts_records(self) -> None:
+        self.prepare(0)
+        self.assertEqual(shutil.disk_usage(self.disk).total, 0)
+        self.assertEqual({produce(self.client, "large", 0, batch=BATCH).error for _ in range(40)}, {0})
+        self.client.commit("g", "kept", {0: 1})
+        directory = self.admin.call("describe_log_dirs", 4, topics=None)["results"][0]
+        self.assertEqual((directory["total_bytes"], directory["usable_bytes"]), (-1, -1))
+
+
+class StuckDirectory(SmallVolume):
+    def test_deletions_work_where_commits_of_an_earlier_release_took_the_last_block(self) -> None:
+        earlier = released_program(LAST_RELEASE_WITHOUT_SHARES)
+        self.prepare(128, earlier)
+        while all(produce(self.client, name, 0, batch=BATCH).error == 0 for name in ("kept", "large")):
+            pass
+        self.commit_until_refused(groups=100)
+        fill(self.disk / "last-blocks")
+        errors = (self.admin.configure(TOPIC, "large", {"retention.bytes": (1 << 40) + index}) for index in range(10_000))
+        self.assertEqual(next(filter(None, errors), 0), STORAGE_ERROR)
+        self.broker.stop()
+        self.start(PROGRAM)
+        self.delete_and_resume()
+        self.assertEqual(self.broker.stop(), 0)
+        verified = run("inspect", "verify", self.disk / "data")
+        self.assertEqual(verified.returncode, 0, verified.stdout + verified.stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()
