@@ -149,6 +149,26 @@ TEST_F(StoreRecycling, WithoutADerivedFileAllIsFoundAgain) {
   EXPECT_EQ(store.difference_to_model(), "");
 }
 
+TEST(StoreRolling, PassesTheReusedFilesThatArePreparedAhead) {
+  TestStore log;
+  log.options().prepared_bytes_min = log.options().prepared_bytes_max = 4 * RecycledLog::kFileBytes;
+  ASSERT_TRUE(log.open());
+  const PartitionId id = log.create("topic");
+  const auto reused_files = [&] {
+    return std::ranges::count(log.store().background().spare_files(), true, &SpareFile::is_in_log);
+  };
+  for (int i = 0; i < 200 && reused_files() < 3; ++i) {
+    log.trim(id, log.append(id, 10'000).base);
+    log.settle();
+  }
+  ASSERT_EQ(reused_files(), 3);
+  log.store().background().roll();
+  for (int file = 0; file < 6; ++file) log.settle();
+  for (const SpareFile& spare : log.store().background().spare_files())
+    EXPECT_GE(spare.position.value, 3 * RecycledLog::kFileBytes) << "the bytes of the first three files are gone";
+  EXPECT_EQ(log.difference_to_model(), "");
+}
+
 /// A store with many dead files, of which chores take one away after the other.
 class StoreFreeing : public testing::Test {
  protected:

@@ -269,6 +269,10 @@ void BlockSupply::finish_roll(LogPosition file, LogPosition allocated) {
   const bool is_active = shard_.tail.end() > file && shard_.geometry.file_of(shard_.tail.end()) == file;
   if (!is_active || shard_.progress.failed() || !shard_.room.skip_to_next_file(allocated)) return;
   close_file_();
+  // The log also passes the reused files that are prepared ahead, because only closing them removes their old records.
+  const LogPosition active = shard_.geometry.next_file(file);
+  for (LogPosition ahead = active; ahead < allocated; ahead = shard_.geometry.next_file(ahead))
+    if (shard_.files.state(ahead).reused_from) rolled_file_ = active;
 }
 
 }  // namespace braid::storage
