@@ -82,6 +82,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     arguments.add(parser, "--site-topics", arguments.count, 20, f"topics of {cluster_events.PARTITIONS_PER_TOPIC} partitions")
     arguments.add(parser, "--many-partitions", arguments.count, 2400, "for the case partitions, rounded up to a multiple of the topics")
     arguments.add(parser, "--retention-gib", arguments.counts, "2,8,24", "volume sizes for the case retention")
+    arguments.add(parser, "--retention-seconds", arguments.count, 20, "for the case retention; with an hour, relocation frees the log files instead")
     arguments.add(parser, "--commits", arguments.count, 4000, "for the case pipelined")
     arguments.add(parser, "--seconds", arguments.positive, 2, f"of each measurement; neighbour and partitions take {LONG_CASE_FACTOR} times as long")
     arguments.add(parser, "--warm-up", arguments.non_negative, 0.5, "seconds before each measurement; some clients get a multiple")

@@ -12,7 +12,7 @@ from bench.site_cases import Figures, keep_running
 from harness.broker import PROGRAM
 from volume.limits import CLOUD
 
-SETTINGS = {"log.retention.ms": 20_000, "log.retention.check.interval.ms": 1000, "log.initial.task.delay.ms": 0}
+SETTINGS = {"log.retention.check.interval.ms": 1000, "log.initial.task.delay.ms": 0}
 BROKER_RESOURCE = 4
 WARM_UP_FILES, WARM_UP_SECONDS_MIN = 2.2, 25  # the third file is the first that can be a reused one
 MEASURED_FILES, MEASURED_SECONDS_MIN = 1.1, 15  # so that a file is closed during the measurement
@@ -59,10 +59,11 @@ def measure_broker(run: Run, braid: Deployment, volume_gib: int) -> Figures:
 
 def measure(run: Run, programs: dict[str, str]) -> None:
     """`programs` has the path of each column's broker."""
+    settings = {**SETTINGS, "log.retention.ms": 1000 * run.options.retention_seconds}
     for latency in run.options.latencies:
         for gib in run.options.retention_gib:
             title, volumes = f"retention on {gib} GiB at {latency:g} ms", Volumes(dataclasses.replace(CLOUD, latency_ms=latency), gib)
             for column, program in run.rounds(title, programs):
-                with run.attempt(f"{title} on {column}"), run.braid(SETTINGS, 1, program, volumes=volumes) as braid:
+                with run.attempt(f"{title} on {column}"), run.braid(settings, 1, program, volumes=volumes) as braid:
                     for row, value in measure_broker(run, braid, gib).items():
                         run.results.table(title).add(row, column, value)
