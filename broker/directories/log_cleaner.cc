@@ -169,6 +169,15 @@ storage::CleanerHost::Cleanable LogCleaner::tiered_cleanable(const Partition& pa
   return local;
 }
 
+// A deleted topic leaves the metadata before its partitions leave the registry.
+std::optional<storage::CleaningPolicy> LogCleaner::topic_policy(const storage::PartitionKey& key) {
+  if (const Partition* const partition = registry_.find(key.topic, key.queue.value))
+    return partition->settings().cleaning;
+  const auto image = metadata_.image();
+  const TopicImage* const topic = image->find(key.topic);
+  return topic != nullptr ? std::optional(topic->settings->cleaning) : std::nullopt;
+}
+
 bool LogCleaner::may_expire(const storage::PartitionKey& key, storage::Offset end) {
   const Partition* const partition = find(key);
   const RemotePartition* const remote = partition != nullptr ? partition->remote() : nullptr;

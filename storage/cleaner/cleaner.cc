@@ -89,14 +89,9 @@ Result<void> Cleaner::run_round_if_due() {
   TRY_DO(host_.on_lane(look));
   access_.configure(settings_);
   schedule_.configure(settings_);
-  if (!settings_.compaction_enabled) compaction_.cancel();
-  TRY_DO(compaction_.drop_outdated());
-  const std::int64_t at_ms = uptime_ms();
-  const std::int64_t elapsed_ms = at_ms - std::exchange(tick_at_ms_, at_ms);
-  retention_.elapsed(elapsed_ms);
   follow_clock(std::move(ages));
 
-  seen.uptime_ms = at_ms;
+  seen.uptime_ms = uptime_ms();
   seen.now_ms = grace_.now_ms();
   seen.disk = access_.disk_pressure();
   seen.has_refused = access_.store().changes().take_disk_full();
@@ -117,7 +112,7 @@ Result<void> Cleaner::run_round(const CleanerSchedule::Observation& seen, const 
   for (SurveyedPartition& partition : survey) partition.clock = &grace_.ages();
   const std::int64_t latest_ms = grace_.ages().stamp().milliseconds;
   arrivals_.update(survey, latest_ms);
-  TRY_DO(retention_.measure(survey, grace_.now_ms()));
+  TRY_DO(retention_.measure(survey, grace_.now_ms(), seen.uptime_ms));
   TRY_DO(grace_.report(survey, retention_));
   const bool lacks_inodes = check_inodes();
   for (SurveyedPartition& partition : survey) {
@@ -155,7 +150,7 @@ Result<void> Cleaner::publish_status() {
 
 bool Cleaner::check_inodes() {
   const DiskPressure disk = access_.disk_pressure();
-  if (disk.lacks_inodes && inode_warning_.admit(1, tick_at_ms_))
+  if (disk.lacks_inodes && inode_warning_.admit(1, uptime_ms()))
     host_.report(Severity::kWarning, "only " + std::to_string(disk.available_inodes) + " of " +
                                          std::to_string(disk.total_inodes) +
                                          " inodes are free; optional work that creates files is paused");

@@ -70,7 +70,7 @@ class Cleaner {
   const protocol::Clock& clock_;
   const protocol::Instant started_;
 
-  // Owned by the cleaner's thread. Times are uptime.
+  // Owned by the cleaner's thread.
   StoreAccess access_;
   CleanerSchedule schedule_;
   Retention retention_{access_};
@@ -90,7 +90,6 @@ class Cleaner {
   CleanerSettings settings_;
   std::vector<SharedFile> shared_files_;
   SpaceReport space_;
-  std::int64_t tick_at_ms_ = 0;
   std::int64_t idle_bytes_ = 0;  // appended when the last wait began
 
   // Owned by the lane.

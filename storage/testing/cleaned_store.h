@@ -210,12 +210,15 @@ class CleanedStore final : public CleanerHost, public protocol::Clock {
   }
   std::optional<Cleanable> cleanable(const PartitionKey& key) override {
     const auto policy = policies.find(key.topic);
-    if (policy == policies.end()) return std::nullopt;
+    if (policy == policies.end() || moving.contains(key.topic)) return std::nullopt;
     const Offset end = std::min(high_watermark, store->view(*store->find(key.topic, key.queue)).end);
     const Offset stable = !unstable_topic || key.topic == topic_id(*unstable_topic) ? std::min(stable_end, end) : end;
     Cleanable partition{policy->second, stable, !followed.contains(key.topic), end};
     partition.frees_full_disk = frees_full_disk.contains(key.topic);
     return partition;
+  }
+  std::optional<CleaningPolicy> topic_policy(const PartitionKey& key) override {
+    return policies.contains(key.topic) ? std::optional(policies.at(key.topic)) : std::nullopt;
   }
   CompactionConstraints constraints(const PartitionKey& /*key*/, Offset /*begin*/, Offset /*end*/) override {
     return known;
@@ -248,6 +251,7 @@ class CleanedStore final : public CleanerHost, public protocol::Clock {
   std::optional<int> unstable_topic;  // if set, stable_end applies to it alone
   Offset high_watermark{INT64_MAX};
   std::set<TopicId> followed;
+  std::set<TopicId> moving;  // between directories
   std::set<TopicId> frees_full_disk;
   std::int64_t wall_ms = 1'700'000'000'000;
   std::int64_t uptime_ms = 0;

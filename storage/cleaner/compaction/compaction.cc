@@ -58,8 +58,7 @@ Result<Work> CompactionJob::check(std::int64_t now_ms) {
 }
 
 Result<Work> CompactionJob::compact(std::int64_t now_ms) {
-  TRY(const bool is_current, access_.refresh_if_current(*partition_));
-  if (!is_current) return Work::kDone;
+  TRY_DO(access_.refresh_if_current(*partition_));
   if (pass_ == nullptr) {
     options_.begin = std::max(options_.begin, partition_->entry.start);
     options_.end = *due_end_;

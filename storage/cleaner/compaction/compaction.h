@@ -27,11 +27,8 @@ class CompactionJob final : public CleanerJob {
   /// A check for compaction replaces the waiting partitions with the compacted ones of the survey.
   Result<void> run_round(const CleanerRound& round) override;
   void clock_jumped(std::int64_t /*from_ms*/, std::int64_t /*to_ms*/) override { check_.reset(); }
-  void cancel();
   bool has_work() const override { return partition_ || !queue_.empty(); }
   Result<void> step(std::int64_t now_ms) override;
-  /// Gives up the current partition if it has been removed, truncated or reconfigured.
-  Result<void> drop_outdated();
   /// The partition whose records compaction is moving into segments. It must not be relocated meanwhile.
   std::optional<PartitionId> moved_partition() const;
   std::optional<PartitionId> current_partition() const {
@@ -42,6 +39,7 @@ class CompactionJob final : public CleanerJob {
   /// Both return kDone when nothing remains to be done for the current partition.
   Result<Work> check(std::int64_t now_ms);
   Result<Work> compact(std::int64_t now_ms);
+  void cancel();
   void drop_partition();
 
   StoreAccess& access_;

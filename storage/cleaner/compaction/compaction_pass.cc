@@ -18,13 +18,7 @@ Offset end_of_segment(const RelocatedSegment& segment) { return segment.info.end
 }  // namespace
 
 CompactionPass::Range::Range(StoreAccess& access, const SurveyedPartition& partition, Offset from)
-    : begin(from),
-      target{.key = partition.entry.key, .generation = partition.entry.generation + 1},
-      spans(partition.spans),
-      watch(access.store().relocated_files().file_system()),
-      writer(access.store().relocated_files(), target, std::min(partition.policy.segment_bytes, access.range_bytes()),
-             partition.live_bytes()),
-      tracker(spans, from) {}
+    : begin(from), spans(partition.spans), segments(access, partition), tracker(spans, from) {}
 
 CompactionPass::CompactionPass(StoreAccess& access, SurveyedPartition& partition, CompactionHoles& holes,
                                const Options& options, Compactor::Options rules)
@@ -53,7 +47,6 @@ Result<Work> CompactionPass::step(std::int64_t now_ms) {
   if (position_ < partition_.entry.start) {
     position_ = partition_.entry.start;
     range_.reset();  // all that it has copied is deleted
-    access_.set_writing(std::nullopt);
   }
   if (!has_keys_) {
     TRY_DO(collect_keys());
@@ -73,7 +66,6 @@ Result<Work> CompactionPass::step(std::int64_t now_ms) {
     return Work::kRemains;
   }
   if (!range_) range_.emplace(access_, partition_, position_);
-  access_.set_writing(partition_.entry.key);
   compactor_.set_time(now_ms, partition_.new_horizon_ms(now_ms),
                       [this](std::int64_t horizon_ms) { return partition_.horizon_due_ms(horizon_ms); });
   Work range_work = Work::kRemains;
@@ -152,7 +144,8 @@ Result<std::int64_t> CompactionPass::claim_space() {
   const std::int64_t share_bytes = free_bytes - *spared_bytes_;
   if (share_bytes <= 0 && !range_ && moves_boundary()) return 0;
   if (is_short) TRY_DO(layout.release_reserve());
-  return std::clamp<std::int64_t>(share_bytes + (range_ ? range_->writer.written_bytes() : 0), 1, range_bytes);
+  return std::clamp<std::int64_t>(share_bytes + (range_ ? range_->segments.writer().written_bytes() : 0), 1,
+                                  range_bytes);
 }
 
 Result<void> CompactionPass::wait_for_space() {
@@ -163,7 +156,7 @@ Result<void> CompactionPass::wait_for_space() {
 
 Result<Work> CompactionPass::copy(const protocol::RecordBatch& batch, std::int64_t written_bytes_max) {
   const RelocationEntry& entry = partition_.entry;
-  RelocatedWriter& writer = range_->writer;
+  RelocatedWriter& writer = range_->segments.writer();
   position_ = Offset{batch.next_offset()};
   range_->read_bytes += std::ssize(batch.bytes());
   // A range that ends here would set the boundary, which has to be the end of a batch that remains.
@@ -188,13 +181,10 @@ Result<Work> CompactionPass::copy(const protocol::RecordBatch& batch, std::int64
 
 Result<void> CompactionPass::replace_range() {
   const PartitionKey key = partition_.entry.key;
-  TRY(const std::vector<RelocatedSegment> written, range_->writer.finish());
-  if (!written.empty()) TRY_DO(access_.store().relocated_files().sync(relocated_paths(key, written)));
-  TRY_DO(range_->watch.verify());
-  TRY_DO(access_.change_each(1, [&](std::size_t) { return commit(written); }));
-  access_.counters().compaction_written_bytes += range_->writer.written_bytes();
+  TRY_DO(range_->segments.finish());
+  TRY_DO(access_.change_each(1, [&](std::size_t) { return commit(); }));
+  access_.counters().compaction_written_bytes += range_->segments.writer().written_bytes();
   range_.reset();
-  access_.set_writing(std::nullopt);
   waited_ms_ = 0;
 
   CleanerHost& host = access_.host();
@@ -211,15 +201,10 @@ Result<void> CompactionPass::replace_range() {
   return protocol::ok();
 }
 
-Result<LogPosition> CompactionPass::commit(const std::vector<RelocatedSegment>& written) {
+Result<LogPosition> CompactionPass::commit() {
   if (!access_.is_current(partition_)) return make_error_code(StorageErrc::stale_read);
   RelocationEntry changed = access_.store().table().entry(partition_.id);
-  auto& segments = changed.segments;
-  const auto after = [&](Offset offset) { return std::ranges::upper_bound(segments, offset, {}, end_of_segment); };
-  segments.insert(segments.erase(after(range_->begin), after(position_)), written.begin(), written.end());
-  changed.boundary = std::max(changed.boundary, position_);
-  changed.generation = range_->target.generation;
-
+  range_->segments.apply(changed, range_->begin, position_);
   CompactionProgress& progress = changed.compaction;
   progress.clean_end = std::max(progress.clean_end, std::min(position_, compactor_.scanned_end()));
   // Until the pass is complete, the old horizon stands for the ranges that it has not reached.

@@ -7,10 +7,9 @@
 #include <vector>
 
 #include "storage/cleaner/compaction/compaction_holes.h"
+#include "storage/cleaner/job/segment_replacement.h"
 #include "storage/cleaner/job/store_access.h"
 #include "storage/compaction/compactor.h"
-#include "storage/env/sync_watch.h"
-#include "storage/relocation/relocated_writer.h"
 
 namespace braid::storage {
 
@@ -36,9 +35,6 @@ class CompactionPass {
   /// The references must outlive the result. The caller refreshes `partition` before this call and before each step.
   static Result<std::unique_ptr<CompactionPass>> begin(StoreAccess& access, SurveyedPartition& partition,
                                                        CompactionHoles& holes, const Options& options);
-  ~CompactionPass() { access_.set_writing(std::nullopt); }
-  CompactionPass(const CompactionPass&) = delete;
-  CompactionPass& operator=(const CompactionPass&) = delete;
 
   /// Continues until the cleaner's step ends or a range has been replaced. Returns kDone when the pass is complete.
   /// After an error the pass must be discarded; the ranges that it has replaced remain.
@@ -53,10 +49,8 @@ class CompactionPass {
     Range(StoreAccess& access, const SurveyedPartition& partition, Offset from);
 
     const Offset begin;
-    const RelocationEntry target;  // names the new files
     const std::vector<Span> spans;
-    const SyncWatch watch;
-    RelocatedWriter writer;
+    SegmentReplacement segments;
     CutTracker tracker;
     std::int64_t read_bytes = 0;
   };
@@ -76,7 +70,7 @@ class CompactionPass {
   /// Returns kDone if the range ends with this batch.
   Result<Work> copy(const protocol::RecordBatch& batch, std::int64_t written_bytes_max);
   Result<void> replace_range();
-  Result<LogPosition> commit(const std::vector<RelocatedSegment>& written);
+  Result<LogPosition> commit();
 
   StoreAccess& access_;
   SurveyedPartition& partition_;

@@ -97,7 +97,8 @@ void LogDeadlines::note_drops(const DroppedRecords& drops, LogPosition log_end, 
   for (const auto& [id, drop] : drops) {
     const auto listed = topics_.find(id);
     const std::int64_t listed_ms = listed == topics_.end() ? INT64_MAX : listed->second.segment_ms;
-    const std::int64_t segment_ms = drop.segment_ms.value_or(known_or_default(listed_ms));
+    // A topic that was deleted during a move to this directory has taken its settings with it.
+    const std::int64_t segment_ms = drop.segment_ms.value_or(listed_ms == INT64_MAX ? 0 : listed_ms);
     note_files(drop.files, segment_ms, now_ms);
     dropped_segment_ms_ = std::min(dropped_segment_ms_, segment_ms);
     if (listed != topics_.end()) listed->second.partitions -= drop.removed_partitions;

@@ -153,6 +153,20 @@ TEST_F(Erasure, CoversATopicThatTheCleanerNeverSawBeforeACrash) {
   expect_erased();
 }
 
+TEST_F(Erasure, CoversAPartitionThatWasMovingWheneverTheCleanerSawIt) {
+  world.moving.insert(CleanedStore::topic_id(kPersonal));
+  for (const bool topic_remains : {true, false}) {
+    write_beside_kept({});
+    wait(kCheckMs);
+    if (!topic_remains) world.policies.erase(CleanedStore::topic_id(kPersonal));
+    delete_topic();
+    wait(kSegmentMs / 2);
+    EXPECT_EQ(grep(disk).empty(), !topic_remains);
+    wait(kSegmentMs / 2 + kCheckMs);
+    expect_erased();
+  }
+}
+
 TEST_F(Erasure, CoversTheRecordsOfAReplicaThatIsReset) {
   write_beside_kept({});
   ASSERT_TRUE(world.store->reset(world.id(kPersonal), Offset{1000}).has_value());

@@ -12,8 +12,8 @@ namespace braid::storage {
 LogErasure::LogErasure(StoreAccess& access, const ShrinkingJob& shrinking)
     : access_(access), shrinking_(shrinking), inherited_(access.store().layout().drops()) {
   access_.store().changes().set_segment_ms_finder([&host = access.host()](const PartitionKey& key) {
-    const std::optional<CleanerHost::Cleanable> cleanable = host.cleanable(key);
-    return cleanable ? std::optional(erasure_ms(cleanable->policy)) : std::nullopt;
+    const std::optional<CleaningPolicy> policy = host.topic_policy(key);
+    return policy ? std::optional(erasure_ms(*policy)) : std::nullopt;
   });
 }
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <string>
 #include <utility>
+#include <vector>
 
-#include "protocol/base/check.h"
 #include "storage/cleaner/limits.h"
 #include "storage/errors.h"
 
@@ -17,18 +17,6 @@ bool is_same_segment(const Span& one, const Span& other) {
 }
 
 }  // namespace
-
-ShrinkingJob::Copy::Copy(StoreAccess& access, Task begun)
-    : partition(std::move(begun.partition)),
-      span(begun.span),
-      begun_ms(begun.begun_ms),
-      target{.key = partition.entry.key, .generation = partition.entry.generation + 1},
-      watch(access.store().relocated_files().file_system()),
-      writer(access.store().relocated_files(), target,
-             std::min(partition.configured.segment_bytes,
-                      partition.configured.compacts ? access.range_bytes() : kRelocatedSegmentBytesMax),
-             partition.live_bytes(), access.segment_budget().for_shrinking(partition.configured)),
-      position(span.begin) {}
 
 Result<void> ShrinkingJob::run_round(const CleanerRound& round) {
   const Survey& survey = round.survey;
@@ -65,28 +53,25 @@ Result<void> ShrinkingJob::step(std::int64_t now_ms) {
     if (!copy_) {
       Task task = std::move(waiting_.front());
       waiting_.pop_front();
-      if (task.partition.id != compaction_.current_partition()) TRY_DO(begin(std::move(task), now_ms));
+      if (task.partition.id != compaction_.current_partition())
+        TRY_DO(access_.contain(begin(task, now_ms), activity(), task.partition));
       if (!copy_) continue;
     }
     const Result<Work> work = copy_batches();
     if (work.has_error()) TRY_DO(access_.contain(work.error(), activity(), copy_->partition));
     if (work.has_value() && *work == Work::kRemains) break;
     copy_.reset();
-    access_.set_shrinking(std::nullopt);
+    segments_.reset();
   } while (has_work() && !access_.step_is_over());
   return protocol::ok();
 }
 
-Result<void> ShrinkingJob::begin(Task task, std::int64_t now_ms) {
+Result<void> ShrinkingJob::begin(Task& task, std::int64_t now_ms) {
   SurveyedPartition& partition = task.partition;
-  bool is_current = false;
-  TRY_DO(access_.host().on_lane([&] {
-    is_current = access_.is_current(partition);
-    if (is_current) access_.refresh(partition);
-  }));
+  TRY_DO(access_.refresh_if_current(partition));
   const auto span =
       std::ranges::find_if(partition.spans, [&](const Span& each) { return is_same_segment(each, task.span); });
-  if (!is_current || span == partition.spans.end() || span->dead_bytes == 0) return protocol::ok();
+  if (span == partition.spans.end() || span->dead_bytes == 0) return protocol::ok();
   // The copy must not take the last inodes or the last free space from the producers. Each round warns of the former.
   const DiskPressure disk = access_.disk_pressure();
   if (disk.lacks_inodes) return protocol::ok();
@@ -98,10 +83,8 @@ Result<void> ShrinkingJob::begin(Task task, std::int64_t now_ms) {
                               "erasing them needs " + std::to_string((needed_bytes >> 20) + 1) + " MiB of free space");
     return protocol::ok();
   }
-  task.span = *span;
-  task.begun_ms = now_ms;
-  access_.set_shrinking(partition.entry.key);
-  copy_.emplace(access_, std::move(task));
+  segments_.emplace(access_, partition, access_.segment_budget().for_shrinking(partition.configured));
+  copy_ = Copy{{partition, *span}, now_ms, span->begin};
   return protocol::ok();
 }
 
@@ -111,9 +94,9 @@ Result<Work> ShrinkingJob::copy_batches() {
   bool exists = false;
   TRY_DO(access_.host().on_lane([&] { exists = access_.exists(copy.partition); }));
   if (!exists) return Work::kDone;
-  if (copy.writer.written_bytes() == 0) TRY_DO(access_.prepare_segments());
+  if (segments_->writer().written_bytes() == 0) TRY_DO(access_.prepare_segments());
   const auto append = [&](const protocol::RecordBatch& batch) -> Result<ScanStep> {
-    TRY_DO(copy.writer.append(batch.bytes()));
+    TRY_DO(segments_->writer().append(batch.bytes()));
     copy.position = Offset{batch.next_offset()};
     access_.spend(2 * batch.bytes().size());
     return continue_if(!access_.step_is_over());
@@ -122,30 +105,25 @@ Result<Work> ShrinkingJob::copy_batches() {
   if (copy.position < copy.span.end) return Work::kRemains;
   if (copy.position > copy.span.end) return make_error_code(StorageErrc::stale_read);
 
-  TRY(const std::vector<RelocatedSegment> written, copy.writer.finish());
-  protocol::check(written.back().info.end == copy.span.end, "the new segments end where the old one does");
-  TRY_DO(access_.store().relocated_files().sync(relocated_paths(copy.target.key, written)));
-  TRY_DO(copy.watch.verify());
-  TRY_DO(access_.change_each(1, [&](std::size_t) { return commit(written); }));
-  access_.counters().shrinking_written_bytes += copy.writer.written_bytes();
+  TRY_DO(segments_->finish());
+  TRY_DO(access_.change_each(1, [&](std::size_t) { return commit(); }));
+  access_.counters().shrinking_written_bytes += segments_->writer().written_bytes();
   deadlines_.note_shrinking(copy.partition.id, copy.span, copy.begun_ms);
   return Work::kDone;
 }
 
 // Meanwhile the log start may have moved, and relocation may have added segments.
-Result<LogPosition> ShrinkingJob::commit(const std::vector<RelocatedSegment>& written) {
+Result<LogPosition> ShrinkingJob::commit() {
   const Copy& copy = *copy_;
   if (!access_.exists(copy.partition)) return make_error_code(StorageErrc::stale_read);
   RelocationEntry changed = access_.store().table().entry(copy.partition.id);
-  auto& segments = changed.segments;
+  const auto& segments = changed.segments;
   const bool is_relocated = copy.span.place == Span::Place::kRelocated;
   const bool is_unchanged = is_relocated ? !segments.empty() && segments.front().info.end == copy.span.end
                                          : segments.empty() || changed.boundary == copy.span.begin;
   if (!is_unchanged || changed.start >= copy.span.end || changed.generation != copy.partition.entry.generation)
     return make_error_code(StorageErrc::stale_read);
-  segments.insert(is_relocated ? segments.erase(segments.begin()) : segments.end(), written.begin(), written.end());
-  changed.boundary = segments.back().info.end;
-  changed.generation = copy.target.generation;
+  segments_->apply(changed, copy.span.begin, copy.span.end);
   return access_.store().commit(copy.partition.id, std::move(changed),
                                 copy.span.dead_bytes.value_or(0) + copy.span.bytes);
 }

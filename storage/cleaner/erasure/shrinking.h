@@ -6,14 +6,12 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "storage/cleaner/compaction/compaction.h"
 #include "storage/cleaner/deadlines/segment_deadlines.h"
 #include "storage/cleaner/job/cleaner_job.h"
+#include "storage/cleaner/job/segment_replacement.h"
 #include "storage/cleaner/job/store_access.h"
-#include "storage/env/sync_watch.h"
-#include "storage/relocation/relocated_writer.h"
 
 namespace braid::storage {
 
@@ -42,31 +40,23 @@ class ShrinkingJob final : public CleanerJob {
   struct Task {
     SurveyedPartition partition;
     Span span;
-    std::int64_t begun_ms = 0;
   };
-  /// Its members refer to each other, so it is never moved.
-  struct Copy {
-    Copy(StoreAccess& access, Task begun);
-
-    const SurveyedPartition partition;
-    const Span span;
-    std::int64_t begun_ms;
-    const RelocationEntry target;  // names the new files
-    const SyncWatch watch;
-    RelocatedWriter writer;
+  struct Copy : Task {
+    std::int64_t begun_ms = 0;
     Offset position;
   };
 
-  Result<void> begin(Task task, std::int64_t now_ms);
+  Result<void> begin(Task& task, std::int64_t now_ms);
   Result<Work> copy_batches();
   /// On the lane.
-  Result<LogPosition> commit(const std::vector<RelocatedSegment>& written);
+  Result<LogPosition> commit();
 
   StoreAccess& access_;
   const CompactionJob& compaction_;
   SegmentDeadlines deadlines_;
   std::deque<Task> waiting_;  // earliest deadline first
   std::optional<Copy> copy_;
+  std::optional<SegmentReplacement> segments_;  // of copy_
   std::map<std::string, std::int64_t> overdue_bytes_;
   std::int64_t next_warning_ms_ = 0;
 };

@@ -46,6 +46,9 @@ class CleanerHost {
   };
   /// Nothing for an internal partition, which the cleaner never changes.
   virtual std::optional<Cleanable> cleanable(const PartitionKey& key) = 0;
+  /// The settings of the partition's topic, also while the partition is moving or after it has left this store. Nothing
+  /// if the topic is unknown.
+  virtual std::optional<CleaningPolicy> topic_policy(const PartitionKey& key) = 0;
   /// For a compaction whose dirty range is [begin, end).
   virtual CompactionConstraints constraints(const PartitionKey& key, Offset begin, Offset end) = 0;
   /// Retention wants to delete the batches below `end`. After a refusal, it asks again in its next round.

@@ -117,6 +117,15 @@ void StoreAccess::refresh(SurveyedPartition& partition) const {
       partition.internal ? store_.table().spans(partition.id) : store_.table().spans(partition.id, listed_);
 }
 
+Result<void> StoreAccess::refresh_if_current(SurveyedPartition& partition) {
+  bool is_valid = false;
+  TRY_DO(host_.on_lane([&] {
+    is_valid = is_current(partition);
+    if (is_valid) refresh(partition);
+  }));
+  return is_valid ? protocol::ok() : make_error_code(StorageErrc::stale_read);
+}
+
 Result<ReadBatches> StoreAccess::read(PartitionId partition, const ReadRequest& request) {
   Result<ReadPlan> plan = ReadPlan{};
   TRY_DO(host_.on_lane([&] { plan = store_.plan_read(partition, request); }));
@@ -282,14 +291,12 @@ Result<void> StoreAccess::pause_for_throttle() {
   return host_.pause(kCleanerTickMsMin);
 }
 
-void StoreAccess::set_writing(const std::optional<PartitionKey>& key) {
-  writing_ = key;
-  if (key) sweep_later(*key);
-}
-
-void StoreAccess::set_shrinking(const std::optional<PartitionKey>& key) {
-  shrinking_ = key;
-  if (key) sweep_later(*key);
+// Compaction replaces whole segments, so their size decides how much free space it needs.
+RelocatedWriter StoreAccess::open_writer(const SurveyedPartition& partition, const RelocationEntry& entry,
+                                         SegmentRolling rolling) {
+  const CleaningPolicy& policy = partition.configured;
+  const std::int64_t bytes_max = policy.compacts ? std::min(policy.segment_bytes, range_bytes_) : policy.segment_bytes;
+  return {store_.relocated_files(), entry, bytes_max, partition.live_bytes(), rolling};
 }
 
 Result<void> StoreAccess::contain(const Result<void>& outcome, std::string_view activity,
@@ -351,8 +358,7 @@ Result<void> StoreAccess::sweep() {
   for (const auto& [key, offset] : store_.relocated_files().take_lost()) TRY_DO(report_lost(key, {&offset, 1}));
   TRY_DO(host_.on_lane([&] { unswept_.merge(store_.changes().take_unswept()); }));
   std::vector<PartitionKey> keys(unswept_.begin(), unswept_.end());
-  if (writing_) std::erase(keys, *writing_);
-  if (shrinking_) std::erase(keys, *shrinking_);
+  for (const PartitionKey& key : replacing_) std::erase(keys, key);
   if (keys.empty()) return protocol::ok();
   std::vector<std::vector<RelocatedSegment>> listed(keys.size());
   const auto list = [&](std::size_t index) {

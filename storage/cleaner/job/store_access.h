@@ -65,8 +65,8 @@ class StoreAccess {
   bool is_current(const SurveyedPartition& partition) const;
   /// On the lane. Brings the entry and the spans up to date.
   void refresh(SurveyedPartition& partition) const;
-  /// Refreshes the partition if it is current, and returns whether it is.
-  Result<bool> refresh_if_current(SurveyedPartition& partition);
+  /// Refreshes the partition if it is current, and otherwise fails with stale_read.
+  Result<void> refresh_if_current(SurveyedPartition& partition);
   /// On the lane. For one of the partition's spans; null if that is gone.
   std::unique_ptr<SpanIndex> open_index(const SurveyedPartition& partition, const Span& span) const {
     return exists(partition) ? store_.index_of(partition.id, partition.entry, span) : nullptr;

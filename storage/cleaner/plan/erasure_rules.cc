@@ -1,6 +1,5 @@
 // The moves and rolls that get a CommitLog file off the disk by its deadline.
 #include <algorithm>
-#include <cstddef>
 #include <cstdint>
 #include <utility>
 
@@ -75,7 +74,7 @@ class DueFiles {
       return;
     }
     if (!request_file(use, plan_)) return;
-    const Boundaries pins = find_pins(use.file.position, may_wait ? deadline_ms : 0);
+    const Boundaries pins = find_lasting(use.file.position, may_wait ? deadline_ms : 0);
     if (pins.empty()) {
       verdicts_[use.file.position] =
           make_verdict(PlannerMemory::Verdict::Reason::kExpires, use, plan_.level, state_.now_ms);
@@ -86,23 +85,15 @@ class DueFiles {
 
   /// The spans in the file that retention will not have deleted by `time_ms`. For the others, it asks for a step
   /// then. That step may be early by half, so other topics' deadlines cannot make a log start move all the time.
-  Boundaries find_pins(LogPosition file, std::int64_t time_ms) {
-    ++plan_.examined_files;
-    Boundaries pins;
-    for (std::size_t index = 0; index < state_.survey.size(); ++index) {
-      const SurveyedPartition& partition = state_.survey[index];
-      const Span* const span = partition.internal ? nullptr : find_span_in(partition, file);
-      if (span == nullptr) continue;
+  Boundaries find_lasting(LogPosition file, std::int64_t time_ms) {
+    return find_pins(state_.survey, file, plan_, [&](const SurveyedPartition& partition, const Span& span) {
       const std::int64_t step_ms = partition.step().ms / (partition.applies_retention ? 2 : 1);
-      if (later_by(expiry_ms(partition, *span, state_.now_ms), step_ms) >= time_ms) {
-        pins[index] = span->end;
-      } else {
-        plan_.next_retention_ms = std::min(plan_.next_retention_ms, time_ms);
-        std::int64_t& awaited_ms = plan_.awaited_steps_ms.try_emplace(partition.id, time_ms).first->second;
-        awaited_ms = std::min(awaited_ms, time_ms);
-      }
-    }
-    return pins;
+      if (later_by(expiry_ms(partition, span, state_.now_ms), step_ms) >= time_ms) return false;
+      plan_.next_retention_ms = std::min(plan_.next_retention_ms, time_ms);
+      std::int64_t& awaited_ms = plan_.awaited_steps_ms.try_emplace(partition.id, time_ms).first->second;
+      awaited_ms = std::min(awaited_ms, time_ms);
+      return true;
+    });
   }
 
   /// A new file alone does not end the pause: large internal topics fill files themselves, which are then due too.

@@ -47,6 +47,17 @@ const Span* find_span_in(const SurveyedPartition& partition, LogPosition file) {
   return span != partition.spans.end() && span->log_file == file ? &*span : nullptr;
 }
 
+Boundaries find_pins(const Survey& survey, LogPosition file, Plan& plan,
+                     const std::function<bool(const SurveyedPartition&, const Span&)>& is_left) {
+  ++plan.examined_files;
+  Boundaries pins;
+  for (std::size_t index = 0; index < survey.size(); ++index) {
+    const Span* const span = survey[index].internal ? nullptr : find_span_in(survey[index], file);
+    if (span != nullptr && !is_left(survey[index], *span)) pins[index] = span->end;
+  }
+  return pins;
+}
+
 std::int64_t expiry_ms(const SurveyedPartition& partition, const Span& span, std::int64_t now_ms) {
   if (partition.policy.retention_ms < 0 || span.end > std::min(partition.stable_end, partition.retained_from))
     return INT64_MAX;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 
 #include "storage/cleaner/plan/directory_state.h"
 #include "storage/cleaner/plan/planner.h"
@@ -22,6 +23,9 @@ Boundaries plan_for_scattered(const DirectoryState& state, Boundaries scattered,
 bool request_file(const FileUse& use, Plan& plan);
 /// The partition's live records in this file, which must not be merged, or null.
 const Span* find_span_in(const SurveyedPartition& partition, LogPosition file);
+/// The moves that empty such a file, except for the spans that are left to retention.
+Boundaries find_pins(const Survey& survey, LogPosition file, Plan& plan,
+                     const std::function<bool(const SurveyedPartition&, const Span&)>& is_left);
 /// When the span will have expired by retention.ms, or INT64_MAX if that is not to be expected.
 std::int64_t expiry_ms(const SurveyedPartition& partition, const Span& span, std::int64_t now_ms);
 /// What `wanted` moves beyond `planned`. Only a prefix of a partition can move, so this includes its records in older

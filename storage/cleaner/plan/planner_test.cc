@@ -140,11 +140,12 @@ class Simulation {
   void start_cleaner() {
     plan_ = {};
     schedule_ = {};
-    schedule_.configure({.retention_interval_ms = kCheckMs, .backoff_ms = INT64_MAX});
+    started_ms_ = now_ms_;
+    schedule_.configure({.initial_delay_ms = 30'000, .retention_interval_ms = kCheckMs, .backoff_ms = INT64_MAX});
   }
 
   CleanerSchedule::Observation observe() const {
-    return {now_ms_, now_ms_, {appended_, 16 * kMiB}, deletions_, disk(), has_refused_};
+    return {now_ms_ - started_ms_, now_ms_, {appended_, 16 * kMiB}, deletions_, disk(), has_refused_};
   }
 
   DiskPressure disk() const {
@@ -231,7 +232,7 @@ class Simulation {
                                .resuming_bytes = kReserveBytes,
                                .has_refused = seen.has_refused,
                                .now_ms = now_ms_,
-                               .uptime_ms = now_ms_,
+                               .uptime_ms = seen.uptime_ms,
                                .retention_interval_ms = kCheckMs,
                                .retention_checked_ms = checks.retention_checked_ms};
     plan_ = plan_cleaning(state, std::move(plan_.memory));
@@ -300,6 +301,7 @@ class Simulation {
   std::int64_t busy_bytes_ = 30 * kMiB;
   std::int64_t traffic_ms_ = now_ms_ + 1;  // the first round precedes it
   std::uint64_t deletions_ = 0;
+  std::int64_t started_ms_ = 0;
   std::int64_t short_at_ms_ = 0;
   bool has_refused_ = false;
 };

@@ -196,17 +196,11 @@ class SparseFiles {
   }
 
   /// The spans in the file that will not expire soon, or all of them.
-  Boundaries find_pins(const SharedFile& file, bool includes_expiring = false) {
-    ++plan_.examined_files;
-    Boundaries pins;
-    for (std::size_t index = 0; index < state_.survey.size(); ++index) {
-      const SurveyedPartition& partition = state_.survey[index];
-      const Span* const span = partition.internal ? nullptr : find_span_in(partition, file.position);
-      if (span != nullptr && (includes_expiring || (!expires_soon_by_time(partition, *span, file) &&
-                                                    !expires_soon_by_size(partition, *span, file))))
-        pins[index] = span->end;
-    }
-    return pins;
+  Boundaries find_lasting(const SharedFile& file, bool includes_expiring = false) {
+    return find_pins(state_.survey, file.position, plan_, [&](const SurveyedPartition& partition, const Span& span) {
+      return !includes_expiring &&
+             (expires_soon_by_time(partition, span, file) || expires_soon_by_size(partition, span, file));
+    });
   }
 
   void consider(const FileUse& use) {
@@ -222,7 +216,7 @@ class SparseFiles {
     const auto judge = [&](Reason reason) -> PlannerMemory::Verdict& {
       return verdicts_[use.file.position] = make_verdict(reason, use, plan_.level, state_.now_ms);
     };
-    const Boundaries pins = find_pins(use.file, sheds);
+    const Boundaries pins = find_lasting(use.file, sheds);
     const std::int64_t bytes = bytes_to_move(state_.survey, pins, planned_, use.file.bytes);
     const bool pays =
         bytes < (sheds ? use.file.bytes - use.file.bytes / kFullDiskBytesPerDeadByte : paying_bytes(use.file.bytes));
@@ -250,7 +244,7 @@ class SparseFiles {
     std::int64_t freed_bytes = 0;
     for (const FileUse* const use : costly_) {
       if (use->is_merged) continue;
-      const Boundaries more = find_pins(use->file);
+      const Boundaries more = find_lasting(use->file);
       if (needed_bytes(bytes_to_move(state_.survey, more, {}, room_bytes_), more) > room_bytes_) break;
       raise_boundaries(pins, more);
       freed_bytes += use->file.bytes;

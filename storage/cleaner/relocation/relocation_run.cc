@@ -32,10 +32,7 @@ Result<Work> RelocationRun::copy(PartitionMove& move) {
 
   const RelocationEntry& entry = partition.entry;
   const CleaningPolicy& policy = partition.configured;
-  // Compaction replaces whole segments, so their size decides how much free space it needs.
-  RelocatedWriter writer(access_.store().relocated_files(), entry,
-                         policy.compacts ? std::min(policy.segment_bytes, access_.range_bytes()) : policy.segment_bytes,
-                         partition.live_bytes(), access_.segment_budget().for_relocation(policy));
+  RelocatedWriter writer = access_.open_writer(partition, entry, access_.segment_budget().for_relocation(policy));
   CutTracker tracker(partition.spans, entry.boundary);
   bool was_swept = false;
   bool is_interrupted = false;

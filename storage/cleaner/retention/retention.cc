@@ -61,11 +61,9 @@ Result<void> Retention::run_round(const CleanerRound& round) {
   return round.checks.retention ? expire(round) : protocol::ok();
 }
 
-void Retention::elapsed(std::int64_t duration_ms) {
-  allowance_bytes_ = std::min(allowance_bytes_ + duration_ms * kMeasuringBytesPerMs, kMeasuringBytesMax);
-}
-
-Result<void> Retention::measure(Survey& survey, std::int64_t now_ms) {
+Result<void> Retention::measure(Survey& survey, std::int64_t now_ms, std::int64_t uptime_ms) {
+  const std::int64_t elapsed_ms = uptime_ms - std::exchange(measured_at_ms_, uptime_ms);
+  allowance_bytes_ = std::min(allowance_bytes_ + elapsed_ms * kMeasuringBytesPerMs, kMeasuringBytesMax);
   if (!earlier_ms_) note_ends(survey, now_ms);
   std::deque<Measurement> measurements;
   std::vector<StoreAccess::JointScan> scans;

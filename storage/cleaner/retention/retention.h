@@ -24,11 +24,9 @@ class Retention final : public CleanerJob {
   std::string_view activity() const override { return "retention"; }
   Result<void> run_round(const CleanerRound& round) override;
   void clock_jumped(std::int64_t /*from_ms*/, std::int64_t /*to_ms*/) override { earlier_ms_.reset(); }
-  /// Adds to the allowance of measure().
-  void elapsed(std::int64_t duration_ms);
   /// Finds the size of spans that were cut by DeleteRecords or before a restart. Sizes that retention.bytes depends on
-  /// are found at once, and the others within the allowance.
-  Result<void> measure(Survey& survey, std::int64_t now_ms);
+  /// are found at once, and the others within an allowance that grows with uptime.
+  Result<void> measure(Survey& survey, std::int64_t now_ms, std::int64_t uptime_ms);
   /// True if retention would delete the partition's first batch, or if that cannot be read.
   bool would_expire(const SurveyedPartition& partition, std::int64_t now_ms);
 
@@ -61,6 +59,7 @@ class Retention final : public CleanerJob {
 
   StoreAccess& access_;
   std::int64_t allowance_bytes_ = kMeasuringBytesMax;
+  std::int64_t measured_at_ms_ = 0;  // uptime
   std::unordered_map<PartitionId, FirstBatch> first_batches_;
   /// The time of the previous check, or of the first round, and where the partitions ended then.
   std::optional<std::int64_t> earlier_ms_;
