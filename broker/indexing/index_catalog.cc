@@ -81,6 +81,7 @@ void IndexCatalog::configure(const MetadataImage& image) {
     wanted.partition_count = topic->partition_count;
     wanted.erasure_ms = storage::erasure_ms(settings.cleaning);
     if (wanted.keys) file_span_ms_ = std::min(file_span_ms_, storage::shared_file_span_ms(settings.cleaning));
+    if (wanted.keys) erasure_ms_max_ = std::max(erasure_ms_max_, wanted.erasure_ms);
     const auto old = before.find(topic->id);
     if (old != before.end() && old->second == wanted) continue;
     if (old != before.end() && old->second.keys && wanted.erasure_ms < old->second.erasure_ms)

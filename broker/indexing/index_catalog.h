@@ -50,6 +50,8 @@ class IndexCatalog {
   storage::KeyLosses take_losses() { return std::exchange(losses_, {}); }
   /// How long an IndexFile may be written to, so that retention empties it before it has to be replaced.
   std::int64_t file_span_ms() const { return file_span_ms_; }
+  /// The latest deadline that a loss could get now. A later one was set while the clock was ahead.
+  std::int64_t deadline_ms_max() const { return deadline_ms(erasure_ms_max_); }
 
   /// Whether there is a change since the last take_checkpoint().
   bool changed() const { return changed_; }
@@ -81,6 +83,7 @@ class IndexCatalog {
   std::int64_t last_queue_id_;
   storage::KeyLosses losses_;
   std::int64_t file_span_ms_ = INT64_MAX;
+  std::int64_t erasure_ms_max_ = 0;  // of all topics whose keys have been indexed since the start
   bool changed_ = false;
 };
 

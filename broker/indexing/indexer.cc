@@ -169,6 +169,9 @@ void Indexer::follow_changes() {
 void Indexer::advance_replacement() {
   // The rest of the time is for the retention check that reaches the end of the file.
   writer_->set_roll_ms(catalog_->file_span_ms() / 5 * 4);
+  storage::KeyLosses limit;
+  limit.deadline_ms_max = catalog_->deadline_ms_max();
+  writer_->note_losses(limit);
   auto& entries = catalog_->entries();
   if (const auto spans = writer_->begin_replacement()) {
     for (const auto& [id, span] : *spans) {

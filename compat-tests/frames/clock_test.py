@@ -1,4 +1,4 @@
-"""The wall clock is set wrong while the broker runs, and right again: nobody is expelled, and nothing is forgotten."""
+"""The wall clock is wrong for a while, or the broker is down for long: nothing expires early, and expiry goes on."""
 
 import contextlib
 import pathlib
@@ -13,7 +13,7 @@ from harness.group_calls import GroupClient
 from harness.records_on_the_wire import create_topic, fetch, produce, record_batch
 from harness.server_process import HOST, reserve_port
 from harness.tiered_topics import TIERED, await_remote_only, tiering_settings
-from harness.transaction_calls import Session
+from harness.transaction_calls import Producer, Session
 
 TEN_YEARS = 10 * 365 * 86_400
 MINUTE_MS = 60_000
@@ -21,16 +21,19 @@ DAY_MS = 86_400_000
 EXPIRES_EVERY_MS = 20
 # Offsets and producers may be silent for a minute.
 SETTINGS = {"offsets.retention.minutes": "1", "offsets.retention.check.interval.ms": str(EXPIRES_EVERY_MS),
-            "producer.id.expiration.ms": str(MINUTE_MS), "group.initial.rebalance.delay.ms": "0"}
+            "producer.id.expiration.ms": str(MINUTE_MS), "group.initial.rebalance.delay.ms": "0", "transaction.state.log.num.partitions": "1",
+            "transaction.abort.timed.out.transaction.cleanup.interval.ms": str(EXPIRES_EVERY_MS),
+            "transaction.remove.expired.transaction.cleanup.interval.ms": str(EXPIRES_EVERY_MS)}
 
 
 def fixed_port():
     return {"listeners": f"PLAINTEXT://{HOST}:{reserve_port()}"}
 
 
-def restart(broker):
+def restart(broker, faults, clock_seconds=0):
     assert broker.stop() == 0
     broker.process.stdout.close()
+    faults.begin("clock-seconds", clock_seconds)
     broker.start()
 
 
@@ -80,7 +83,7 @@ class WallClock(unittest.TestCase):
                     faults.begin("clock-seconds", 0)
                     client.leave("left", member_id)
                     client.commit("simple", "t", {0: 2})
-                restart(broker)
+                restart(broker, faults)
                 with GroupClient(broker.port) as client:
                     client.find_coordinator("left")
                     time.sleep(10 * EXPIRES_EVERY_MS / 1000)
@@ -100,10 +103,42 @@ class WallClock(unittest.TestCase):
                     self.assertEqual(Admin(broker.port).create("t", configs=configs), 0)
                     upload(broker.port, b"a")
                     faults.begin("clock-seconds", 0)
-                    restart(broker)
+                    restart(broker, faults)
                     upload(broker.port, b"b")  # an upload also applies retention
                     with contextlib.closing(Session(broker.port)) as session:
                         self.assertEqual(session.offset_at("t", 0, -2), 0)
+
+    def test_producers_and_transactions_survive_a_run_with_a_wrong_clock(self):
+        for seconds in (TEN_YEARS, -TEN_YEARS):
+            with (self.subTest(seconds), Faults() as faults,
+                  Broker(SETTINGS | fixed_port(), environment=faults.environment) as broker):
+                create_topic(broker.port, "t", 1)
+                for count, next_seconds in ((1, seconds), (2, 0)):
+                    with contextlib.closing(Session(broker.port)) as session, GroupClient(broker.port) as client:
+                        Producer(session, f"idle-{count}")
+                        Producer(session, f"open-{count}", version=1).add("t", 0)
+                        produce(client, "t", 0, batch=record_batch(producer=1000 + count, sequence=0, timestamp=0))
+                    restart(broker, faults, next_seconds)
+                    with contextlib.closing(Session(broker.port)) as session, GroupClient(broker.port) as client:
+                        session.describe("idle-1")
+                        time.sleep(5 * EXPIRES_EVERY_MS / 1000)
+                        for number in range(1, count + 1):
+                            states = [session.describe(f"{name}-{number}")["transaction_state"] for name in ("idle", "open")]
+                            self.assertEqual(states, ["Empty", "Ongoing"])
+                            again = produce(client, "t", 0, batch=record_batch(producer=1000 + number, sequence=0, timestamp=0))
+                            self.assertEqual((again.error, again.offset), (0, number - 1))
+
+    def test_a_jump_counts_after_the_wait_without_a_restart(self):
+        with (Faults() as faults, Broker(SETTINGS | {"log.cleaner.grace.ms": 500}, environment=faults.environment) as broker,
+              GroupClient(broker.port) as client):
+            create_topic(broker.port, "t", 1)
+            client.find_coordinator("billing")
+            client.commit("billing", "t", {0: 3})
+            jumped_at = time.monotonic()
+            faults.begin("clock-seconds", 3600)
+            eventually(lambda: client.committed("billing", "t", [0]) == {0: -1}, "the offset to expire")
+            self.assertGreater(time.monotonic() - jumped_at, 0.49)
+            broker.logged("the clock has jumped forward by 3600 seconds")
 
 
 class GracePeriod(unittest.TestCase):
@@ -116,10 +151,7 @@ class GracePeriod(unittest.TestCase):
         self.broker = self.enterContext(Broker(settings, environment=self.faults.environment))
 
     def restart_later(self):
-        assert self.broker.stop() == 0
-        self.broker.process.stdout.close()
-        self.faults.begin("clock-seconds", 8 * DAY_MS // 1000)
-        self.broker.start()
+        restart(self.broker, self.faults, 8 * DAY_MS // 1000)
 
     def end_period(self):
         ended = run("config", "set", "--bootstrap-server", f"{HOST}:{self.broker.port}", "--cluster", "log.cleaner.grace.ms=0")
@@ -137,6 +169,24 @@ class GracePeriod(unittest.TestCase):
             self.assertEqual(client.committed("billing", "t", [0]), {0: 3})
             self.end_period()
             eventually(lambda: client.committed("billing", "t", [0]) == {0: -1}, "the offset to expire")
+
+    def test_a_lowered_retention_applies_in_both_tiers_while_a_long_one_waits_across_a_kill(self):
+        for topic, configs in {"local": {}, "tiered": TIERED, "kept": {}}.items():
+            self.assertEqual(Admin(self.broker.port).create(topic, configs=configs | {"retention.ms": 7 * DAY_MS}), 0)
+            self.assertEqual(Admin(self.broker.port).produce(topic, batch=record_batch(3, b"v", timestamp=int(time.time() * 1000))), {0})
+        await_remote_only(self.broker.port, "tiered")
+        self.restart_later()
+        self.broker.logged("a long downtime or a jump of the clock does not count")
+        self.broker.process.kill()
+        self.broker.process.wait()
+        self.broker.process.stdout.close()
+        self.broker.start()
+        for topic in ("local", "tiered"):
+            altered = run("topic", "alter", topic, "--bootstrap-server", f"{HOST}:{self.broker.port}", "--config", "retention.ms=200")
+            self.assertEqual(altered.returncode, 0, altered.stderr)
+        with contextlib.closing(Session(self.broker.port)) as session:
+            eventually(lambda: [session.offset_at(topic, 0, -2) for topic in ("local", "tiered")] == [3, 3], "the records to expire")
+            self.assertEqual(session.offset_at("kept", 0, -2), 0)
 
     def test_it_names_the_tiered_topics_that_will_lose_records_and_their_deletion_is_logged(self):
         topics = {"expiring": {"retention.ms": 7 * DAY_MS},

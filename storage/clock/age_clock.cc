@@ -57,10 +57,13 @@ void AgeClock::set_grace(std::int64_t grace_ms) {
 }
 
 void AgeClock::add_jump(const Jump& jump) {
-  if (!is_beyond_tolerance(jump)) return;
+  if (std::abs(jump.offset_ms) <= kClockStepMsMax) return;
+  std::vector<Jump> before = state_.jumps;
   for (Jump& earlier : state_.jumps) earlier.offset_ms += jump.offset_ms;
   state_.jumps.push_back(jump);
-  if (!take_as_correction() && state_.jumps.size() > kClockJumpsMax) merge_closest_jumps(state_.jumps);
+  if (take_as_correction()) return;
+  if (!is_beyond_tolerance(jump)) state_.jumps = std::move(before);  // an ordinary downtime passes on every clock
+  if (state_.jumps.size() > kClockJumpsMax) merge_closest_jumps(state_.jumps);
 }
 
 // The last jump is a correction if it lands near an earlier clock. The clocks in between were then wrong.

@@ -103,6 +103,17 @@ TEST(AgeClock, AWrongClockInTheWaitOfARealGapChangesNothing) {
   }
 }
 
+TEST(AgeClock, ACorrectionOfLessThanADayAcrossARestartIsNotTakenForDowntime) {
+  Machine machine;
+  machine.jump(-8 * kHour);
+  const std::int64_t slow_stamp = machine.clock.now_ms();
+  machine.restart(10 * kMinute);
+  EXPECT_EQ(machine.stamp(), machine.clock.now_ms() + 8 * kHour);
+  machine.restart(8 * kHour);
+  EXPECT_EQ(machine.stamp(), machine.clock.now_ms());
+  EXPECT_EQ(machine.left_ms(slow_stamp, kHour), 50 * kMinute);
+}
+
 TEST(AgeClock, TimestampsOfAClockThatWasAheadBeyondTheWaitStillExpire) {
   Machine machine;
   machine.jump(kDecade);
@@ -180,15 +191,17 @@ class WrongClockRun {
  public:
   explicit WrongClockRun(std::uint64_t seed) : draws_(seed) {}
 
-  void run_episode() {
+  /// Returns whether a wait outlasted the correction.
+  bool run_episode() {
     const bool is_huge = draws_.coin();
     const std::int64_t size_ms = is_huge ? ++huge_errors_ * kDecade / 2 : 2 * kDay + draws_.below(kWeek);
     if (!is_huge) late_ms_max_ += size_ms;  // its timestamps can be mistaken for right ones
     set_error(draws_.coin() ? size_ms : -size_ms);
     for (int step = 0; step < 3; ++step) pass(draws_.below(std::min(retention_ms_, kDay) / 3));
     set_error(0);
-    EXPECT_TRUE(machine_.clock.state().jumps.empty());
+    const bool has_wait = !machine_.clock.state().jumps.empty();
     for (int step = 0; step < 4; ++step) pass(draws_.below(retention_ms_));
+    return has_wait;
   }
 
  private:
@@ -233,7 +246,7 @@ TEST(AgeClock, RandomWrongClocksThatAreCorrectedInTimeExpireNothingEarlyAndLeave
   for (std::uint64_t seed = 0; seed < 300 && !HasFailure(); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     WrongClockRun run(seed);
-    for (int episode = 0; episode < 4 && !HasFailure(); ++episode) run.run_episode();
+    for (int episode = 0; episode < 4 && !HasFailure(); ++episode) EXPECT_FALSE(run.run_episode());
   }
 }
 
