@@ -10,8 +10,9 @@ from harness.broker import Broker, eventually, run
 from harness.cluster_admin import Admin
 from harness.faults import Faults
 from harness.group_calls import GroupClient
-from harness.records_on_the_wire import create_topic, fetch, produce, record_batch
+from harness.records_on_the_wire import create_topic, delete_records, fetch, produce, record_batch
 from harness.server_process import HOST, reserve_port
+from harness.tagged_batches import Row, encode
 from harness.tiered_topics import TIERED, await_remote_only, tiering_settings
 from harness.transaction_calls import Producer, Session
 
@@ -117,7 +118,7 @@ class WallClock(unittest.TestCase):
                     with contextlib.closing(Session(broker.port)) as session, GroupClient(broker.port) as client:
                         Producer(session, f"idle-{count}")
                         Producer(session, f"open-{count}", version=1).add("t", 0)
-                        produce(client, "t", 0, batch=record_batch(producer=1000 + count, sequence=0, timestamp=0))
+                        produce(client, "t", 0, batch=record_batch(producer=10**6 + count, sequence=0, timestamp=0))
                     restart(broker, faults, next_seconds)
                     with contextlib.closing(Session(broker.port)) as session, GroupClient(broker.port) as client:
                         session.describe("idle-1")
@@ -125,7 +126,7 @@ class WallClock(unittest.TestCase):
                         for number in range(1, count + 1):
                             states = [session.describe(f"{name}-{number}")["transaction_state"] for name in ("idle", "open")]
                             self.assertEqual(states, ["Empty", "Ongoing"])
-                            again = produce(client, "t", 0, batch=record_batch(producer=1000 + number, sequence=0, timestamp=0))
+                            again = produce(client, "t", 0, batch=record_batch(producer=10**6 + number, sequence=0, timestamp=0))
                             self.assertEqual((again.error, again.offset), (0, number - 1))
 
     def test_a_jump_counts_after_the_wait_without_a_restart(self):
@@ -139,6 +140,26 @@ class WallClock(unittest.TestCase):
             eventually(lambda: client.committed("billing", "t", [0]) == {0: -1}, "the offset to expire")
             self.assertGreater(time.monotonic() - jumped_at, 0.49)
             broker.logged("the clock has jumped forward by 3600 seconds")
+
+    def test_keys_that_were_deleted_while_the_clock_was_ahead_leave_the_index(self):
+        with (Faults() as faults, tempfile.TemporaryDirectory(prefix="braid-") as data,
+              Broker({"log.dirs": data}, environment=faults.environment) as broker, GroupClient(broker.port) as client):
+            shard = pathlib.Path(data, "shard-0")
+            self.assertEqual(Admin(broker.port).create("t", configs={"index.enable": "true", "retention.ms": -1, "segment.ms": DAY_MS}), 0)
+            for key in ("deleted", "kept"):
+                self.assertEqual(produce(client, "t", 0, batch=encode([Row(key, {}, value=b"v")])).error, 0)
+            eventually(lambda: any(shard.glob("index/*")), "the key index")
+            first_file = next(shard.glob("index/*"))
+            faults.begin("clock-seconds", TEN_YEARS)
+            delete_records(client, "t", 1)
+            eventually(lambda: (shard / "index.deadlines").exists() or not first_file.exists(), "the deadline")
+            days = iter(range(1000))
+
+            def is_erased_a_day_later():
+                faults.begin("clock-seconds", next(days, 0) * 86_400)
+                return not first_file.exists()
+
+            eventually(is_erased_a_day_later, "the file to be replaced")
 
 
 class GracePeriod(unittest.TestCase):
