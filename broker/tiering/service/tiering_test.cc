@@ -124,6 +124,10 @@ TEST_P(TieringOnEachLayout, RetentionCountsRecordsInBothTiersOnce) {  // faults 
   tiered.restart();
   tiered.idle();
   EXPECT_EQ(tiered.partition().log_start(), Offset{0});
+  const RemoteTotals totals = tiered.remote().totals;
+  ASSERT_TRUE(tiered.alter({{"retention.bytes", std::to_string(totals.bytes - totals.oldest_bytes)}}).ok());
+  tiered.idle();
+  EXPECT_EQ(tiered.partition().log_start(), Offset{0}) << "the oldest object has expired, but no step is due";
 
   tiered.bucket().set_fault_plan([](ObjectCall call, const std::string& key) {
     return call == ObjectCall::kRemove && key.find("probe") == std::string::npos ? ObjectFault::kUnavailable
