@@ -28,7 +28,8 @@ std::vector<TopicChange> topic_changes(const MetadataImage& before, const Metada
 
 /// How much of a full disk's reserve the decision may use. Fails with disk_full if its new partitions do not fit.
 Result<storage::Purpose> admit_decision(const MetadataDecision& decision, HostedStore& store) {
-  constexpr std::size_t kNewPartitionBytes = 256;  // its entry in the log or the catalog, and in a snapshot
+  constexpr std::size_t kNewPartitionBytes = 256;        // its entry in the log or the catalog, and in a snapshot
+  constexpr std::int32_t kSmallTopicPartitionsMax = 64;  // a larger topic must leave the cleaner its space
   storage::Purpose purpose = storage::Purpose::kUpkeep;
   for (const MetadataRecord& record : decision) {
     protocol::Reader in(record);
@@ -42,8 +43,10 @@ Result<storage::Purpose> admit_decision(const MetadataDecision& decision, Hosted
     protocol::Arena arena;
     protocol::MetaTopicData topic;
     TRY_DO(protocol::decode(in, version, arena, topic));
-    if (!store.has_space_for(storage::Purpose::kCommit,
-                             static_cast<std::size_t>(topic.partition_count) * kNewPartitionBytes))
+    const std::size_t bytes = static_cast<std::size_t>(topic.partition_count) * kNewPartitionBytes;
+    if (!store.has_space_for(
+            topic.partition_count > kSmallTopicPartitionsMax ? storage::Purpose::kCommit : storage::Purpose::kUpkeep,
+            bytes))
       return make_error_code(storage::StorageErrc::disk_full);
   }
   return purpose;

@@ -131,6 +131,7 @@ FULL = {
     "rolling upgrade from fab5cb60": script("rolling upgrade from fab5cb60, under load", "history/rolling_upgrade_test.py", "UpgradeFromLevel6"),
     "rolling upgrade from 8810ecb7": script("rolling upgrade from 8810ecb7, under load", "history/rolling_upgrade_test.py", "UpgradeFromLevel4"),
     "upgrade on a full disk": registered_tests("a directory of 8810ecb7 that is 85 % full", "retention.nearly_full_upgrade"),
+    "upgrade without a free block": registered_tests("a directory that commits have filled under 0.5.0", "retention.stuck_directory"),
     "rollback and upgrade": registered_tests("fab5cb60 on a directory with deadlines and digests", "retention.rollback"),
     "rolling upgrade from level 1": script("rolling upgrade from 8c9d365, and features in a mixed cluster", "history/rolling_upgrade_test.py",
                                            "-k", "RollingUpgrade", "-k", "InAMixedCluster", "-k", "TieredDirectories"),

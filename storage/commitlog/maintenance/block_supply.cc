@@ -88,7 +88,11 @@ std::int64_t BlockSupply::ahead_bytes_max() const {
 }
 
 std::int64_t BlockSupply::target_bytes() const {
-  if (reserve_.is_released()) return std::max(shard_.room.kept_back(), shard_.room.wanted_bytes(Purpose::kCommit));
+  if (reserve_.is_released()) {
+    const std::int64_t for_commits =
+        std::min(shard_.room.wanted_bytes(Purpose::kCommit), ahead_bytes() + reserve_.surplus_bytes());
+    return std::max({shard_.room.kept_back(), for_commits, shard_.room.wanted_bytes(Purpose::kUpkeep)});
+  }
   const std::int64_t wanted = zeroing_.is_active() ? std::min(appended_bytes_, kZeroedLeadBytesMax) : appended_bytes_;
   const std::int64_t ahead = std::clamp(wanted, shard_.options.prepared_bytes_min, ahead_bytes_max());
   return std::max(ahead + shard_.room.kept_back(), shard_.room.wanted_bytes());
