@@ -124,8 +124,8 @@ Result<void> Cleaner::run_round(const CleanerSchedule::Observation& seen, const 
   }
 
   for (CleanerJob* const job : jobs_) {
-    const CleanerRound round{survey, shared_files_,    settings_,       seen,
-                             checks, planning_.plan(), grace_.now_ms(), latest_ms};
+    const CleanerRound round{survey,          shared_files_, settings_,           seen, checks, planning_.plan(),
+                             grace_.now_ms(), latest_ms,     grace_.downtime_ms()};
     TRY_DO(access_.contain(job->run_round(round), job->activity()));
   }
   TRY_DO(access_.contain(access_.sweep(), "deleting relocated segments"));

@@ -143,6 +143,14 @@ TEST_F(Erasure, CountsFromTheExpiryIfTheTopicIsDeletedBeforeItsStep) {
   expect_erased();
 }
 
+TEST_F(Erasure, CountsFromAnExpiryDuringADowntime) {
+  write_beside_kept({.retention_ms = 1000});
+  world.advance(kSegmentMs / 2);
+  restart();
+  wait(1000 + kSegmentMs / 2 + kCheckMs);
+  expect_erased();
+}
+
 TEST_F(Erasure, CoversATopicThatTheCleanerNeverSawBeforeACrash) {
   world.create(kPersonal, {{.segment_ms = kSegmentMs}});
   write_secret();

@@ -31,13 +31,17 @@ Result<void> LogErasure::run_round(const CleanerRound& round) {
     return access_.host().on_lane([&] { cleaned.changes().take_drops(); });
   }
 
+  // What is deleted up to the first check may have expired at any time while the broker was down.
+  const std::int64_t unchecked_ms = has_checked_retention_ ? 0 : round.downtime_ms;
+  has_checked_retention_ = has_checked_retention_ || round.checks.retention;
   const std::vector<LogDeadlines::Loss> losses = deadlines_.take_losses(survey);
   TRY_DO(access_.visit_each(losses.size(), [&](std::size_t index) {
     const LogDeadlines::Loss& loss = losses[index];
     const SurveyedPartition& partition = survey[loss.partition];
     if (!layout.contains(partition.id)) return;  // its removal names the files
-    deadlines_.note_files(layout.files_with(partition.id, loss.begin, loss.end), erasure_ms(partition.configured),
-                          now_ms);
+    const std::int64_t passed_ms = partition.configured.retention_ms >= 0 ? unchecked_ms : 0;
+    deadlines_.note_files(layout.files_with(partition.id, loss.begin, loss.end),
+                          std::max(erasure_ms(partition.configured), passed_ms) - passed_ms, now_ms);
   }));
   std::vector<LogPosition> files;
   const auto look = [&] {

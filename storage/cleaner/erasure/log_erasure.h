@@ -47,6 +47,7 @@ class LogErasure final : public CleanerJob {
   StoreAccess& access_;
   const ShrinkingJob& shrinking_;
   bool is_loaded_ = false;
+  bool has_checked_retention_ = false;
   bool has_failed_to_store_ = false;
   LogDeadlines deadlines_;
   FileDrops inherited_;  // until the first round

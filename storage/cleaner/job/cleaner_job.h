@@ -20,7 +20,8 @@ struct CleanerRound {
   CleanerSchedule::Checks checks;
   const Plan& plan;  // the latest
   std::int64_t now_ms = 0;
-  std::int64_t latest_ms = 0;  // no surveyed record arrived after this time
+  std::int64_t latest_ms = 0;    // no surveyed record arrived after this time
+  std::int64_t downtime_ms = 0;  // before this run
 };
 
 /// One duty of the cleaner. A job does short work in the rounds, and long work in steps between them. Every call is on

@@ -73,6 +73,7 @@ std::int64_t GracePeriod::load(const std::set<TopicId>& existing) {
   const Result<CleanerState> saved = CleanerState::load(access_.store().relocated_files().file_system());
   if (!existing.empty()) hold_ = saved.has_value() ? saved->hold : CleanerState::Hold{.topics = existing};
   const std::int64_t downtime_ms = saved.has_value() ? ages_.now_ms() - saved->clock.now_ms : 0;
+  downtime_ms_ = std::max<std::int64_t>(downtime_ms, 0);
   if (downtime_ms >= -kClockStepMsMax && downtime_ms <= kOrdinaryDowntimeMsMax) return 0;
   report_jump(downtime_ms, true);
   return downtime_ms;

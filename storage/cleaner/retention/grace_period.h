@@ -41,6 +41,8 @@ class GracePeriod {
   const AgeClock& ages() const { return ages_; }
   /// The wall clock as of the last update, plus the uptime since. A jump is therefore never seen before ages() has it.
   std::int64_t now_ms() const;
+  /// How long before its start the broker last ran, as far as is known.
+  std::int64_t downtime_ms() const { return downtime_ms_; }
   /// The uptime until the hold and all waits are over.
   std::int64_t left_ms() const;
   /// Any thread. Also true until the first update has found out.
@@ -62,6 +64,7 @@ class GracePeriod {
   std::atomic<bool> is_holding_{true};
   std::int64_t grace_ms_ = 0;
   std::int64_t uptime_ms_ = 0;
+  std::int64_t downtime_ms_ = 0;
   std::int64_t saved_at_ms_ = 0;  // uptime
   bool is_announced_ = false;
   RepeatedWarning pressure_warning_{kShortfallLogIntervalMs};
