@@ -89,6 +89,10 @@ void DirectorySet::on_store_opened(std::function<void(HostedStore&)> listener) {
 
 void DirectorySet::start_cleaning(std::function<void(const HostedStore&)> rewrite_internal) {
   context_.rewrite_internal = std::move(rewrite_internal);
+  if (context_.metadata.image()->broker->integer("log.cleaner.grace.ms") == 0)
+    log(LogLevel::kWarning, "cleaner",
+        "log.cleaner.grace.ms is 0, so a clock that jumps ahead deletes records at once; delete the setting to restore "
+        "the protection");
   for (Directory& directory : directories_) directory.start_cleaning();
 }
 

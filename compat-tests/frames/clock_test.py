@@ -129,6 +129,23 @@ class WallClock(unittest.TestCase):
                             again = produce(client, "t", 0, batch=record_batch(producer=10**6 + number, sequence=0, timestamp=0))
                             self.assertEqual((again.error, again.offset), (0, number - 1))
 
+    def test_one_damaged_state_file_does_not_expose_the_other_directory(self):
+        settings = fixed_port() | {"log.initial.task.delay.ms": 0, "log.retention.check.interval.ms": EXPIRES_EVERY_MS}
+        with (Faults() as faults, tempfile.TemporaryDirectory(prefix="braid-") as root,
+              Broker(settings | {"log.dirs": f"{root}/a,{root}/b"}, environment=faults.environment) as broker):
+            for topic in "wxyz":
+                self.assertEqual(Admin(broker.port).create(topic, configs={"retention.ms": 7 * DAY_MS}), 0)
+                self.assertEqual(Admin(broker.port).produce(topic, batch=record_batch(timestamp=int(time.time() * 1000))), {0})
+            self.assertEqual(broker.stop(), 0)
+            broker.process.stdout.close()
+            pathlib.Path(root, "a/shard-0/cleaner-state").write_bytes(b"damaged")
+            faults.begin("clock-seconds", TEN_YEARS)
+            broker.start()
+            broker.logged("more than a day ahead of the last run")
+            time.sleep(10 * EXPIRES_EVERY_MS / 1000)
+            with contextlib.closing(Session(broker.port)) as session:
+                self.assertEqual([session.offset_at(topic, 0, -2) for topic in "wxyz"], [0] * 4)
+
     def test_a_jump_counts_after_the_wait_without_a_restart(self):
         with (Faults() as faults, Broker(SETTINGS | {"log.cleaner.grace.ms": 500}, environment=faults.environment) as broker,
               GroupClient(broker.port) as client):

@@ -36,9 +36,24 @@ void merge_closest_jumps(std::vector<AgeClock::Jump>& jumps) {
 }  // namespace
 
 AgeClock::AgeClock(State last_run, protocol::WallTime wall, protocol::Instant now)
-    : state_(std::move(last_run)), at_(now) {
-  const std::int64_t stopped_ms = std::exchange(state_.now_ms, wall.milliseconds);
-  add_jump({.offset_ms = stopped_ms - now_ms(), .to_ms = now_ms(), .spans_restart = true});
+    : state_(std::move(last_run)), at_(now), has_past_(true) {
+  const auto move_to = [this](std::int64_t to_ms) {
+    add_jump({.offset_ms = std::exchange(state_.now_ms, to_ms) - to_ms, .to_ms = to_ms, .spans_restart = true});
+  };
+  // A downtime that is long enough to hide the correction of a setback is taken to include it.
+  if (const std::int64_t slow_ms = stamp().milliseconds - now_ms(); wall.milliseconds - now_ms() >= 2 * slow_ms)
+    move_to(now_ms() + slow_ms);
+  move_to(wall.milliseconds);
+}
+
+void AgeClock::inherit(State last_run) {
+  if (has_past_) return;
+  State continued = AgeClock(std::move(last_run), {now_ms()}, at_).state_;
+  if (continued.jumps.empty()) return;
+  has_past_ = true;
+  state_.jumps.insert(state_.jumps.begin(), continued.jumps.begin(), continued.jumps.end());
+  while (state_.jumps.size() > kClockJumpsMax) merge_closest_jumps(state_.jumps);
+  forget_finished();
 }
 
 void AgeClock::advance(protocol::WallTime wall, protocol::Instant now) {
@@ -115,9 +130,22 @@ protocol::WallTime AgeClock::stamp() const {
   return {now_ms() + ahead_ms};
 }
 
+// Records that are still kept can have the same timestamps as a slightly slow clock. They would block their partitions,
+// so such a correction lasts only for the grace period. An eighth of the age allows for the steps of retention.
+bool AgeClock::applies(const Correction& correction, std::int64_t age_ms) const {
+  return correction.error_ms > 0 || -correction.error_ms - age_ms > age_ms / 8 ||
+         now_ms() - gap_ms() - (correction.last_ms - correction.error_ms) < grace_ms_;
+}
+
+bool AgeClock::keeps_slow_stamps(std::int64_t age_ms) const {
+  return std::ranges::any_of(state_.corrections, [&](const Correction& each) {
+    return each.error_ms < 0 && applies(each, age_ms) && !is_older(each.last_ms, age_ms);
+  });
+}
+
 // Where several clocks can have made a timestamp, the one that makes it youngest decides. The wall clock can have made
 // any that is not in the future. A clock that is ahead claims those that are nearer to it, which leaves out mere skew.
-std::int64_t AgeClock::corrected_ms(std::int64_t stamp_ms) const {
+std::int64_t AgeClock::corrected_ms(std::int64_t stamp_ms, std::int64_t age_ms) const {
   std::optional<std::int64_t> latest_ms;
   const auto consider = [&](std::int64_t error_ms) {
     latest_ms = std::max(latest_ms.value_or(INT64_MIN), stamp_ms - error_ms);
@@ -127,7 +155,7 @@ std::int64_t AgeClock::corrected_ms(std::int64_t stamp_ms) const {
   for (const Jump& jump : state_.jumps)
     if (jump.offset_ms > 0) consider(is_nearer(jump.offset_ms) ? jump.offset_ms : 0);
   for (const Correction& each : state_.corrections) {
-    if ((stamp_ms >= each.first_ms && stamp_ms <= each.last_ms) ||
+    if ((stamp_ms >= each.first_ms && stamp_ms <= each.last_ms && applies(each, age_ms)) ||
         (is_nearer(each.error_ms) && stamp_ms <= each.last_ms + kClockSaveIntervalMs))
       consider(each.error_ms);
   }
@@ -140,7 +168,7 @@ std::int64_t AgeClock::wait_left_ms(const Jump& jump, std::int64_t age_ms) const
 
 // A timestamp from after a gap needs no case of its own: the wait is over by the time that it is due.
 std::int64_t AgeClock::due_ms(std::int64_t stamp_ms, std::int64_t age_ms) const {
-  const std::int64_t by_wall_ms = clamped_sum_ms(corrected_ms(stamp_ms), age_ms);
+  const std::int64_t by_wall_ms = clamped_sum_ms(corrected_ms(stamp_ms, age_ms), age_ms);
   std::int64_t latest_ms = by_wall_ms;
   for (const Jump& jump : state_.jumps) {
     if (const std::int64_t left_ms = wait_left_ms(jump, age_ms); left_ms > 0)
@@ -156,12 +184,7 @@ std::int64_t AgeClock::cutoff_ms(std::int64_t age_ms, std::int64_t at_ms) const 
     if (const std::int64_t left_ms = wait_left_ms(jump, age_ms); left_ms > 0 && left_ms >= at_ms - now_ms())
       counted_ms = std::min(counted_ms, at_ms + jump.offset_ms);
   }
-  const std::int64_t uncorrected_ms = clamped_sum_ms(counted_ms, -age_ms);
-  std::int64_t lowest_ms = uncorrected_ms;
-  for (const Correction& each : state_.corrections)
-    if (each.error_ms < 0 && each.last_ms - each.error_ms >= uncorrected_ms)
-      lowest_ms = std::min(lowest_ms, each.first_ms);
-  return lowest_ms;
+  return clamped_sum_ms(counted_ms, -age_ms);
 }
 
 std::int64_t AgeClock::gap_ms() const {

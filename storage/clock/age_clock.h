@@ -43,6 +43,8 @@ class AgeClock {
   /// Continues the clock of the last run.
   AgeClock(State last_run, protocol::WallTime wall, protocol::Instant now);
 
+  /// A clock that began without a past takes over the waits that follow from another directory's last run.
+  void inherit(State last_run);
   /// Moves to the present. `now` must not decrease.
   void advance(protocol::WallTime wall, protocol::Instant now);
   /// Sets log.cleaner.grace.ms, which is unlimited until the first call. A wait that this ends does not resume.
@@ -55,8 +57,10 @@ class AgeClock {
   /// When something from `stamp_ms` reaches the age, if the broker keeps running. Saturates at INT64_MAX.
   std::int64_t due_ms(std::int64_t stamp_ms, std::int64_t age_ms) const;
   bool is_older(std::int64_t stamp_ms, std::int64_t age_ms) const { return due_ms(stamp_ms, age_ms) < now_ms(); }
-  /// Every earlier timestamp is due before `at_ms`. After a setback or a correction, some later ones are due too.
+  /// Every earlier timestamp is due before `at_ms`, except those of a slow clock. After a setback, later ones can be.
   std::int64_t cutoff_ms(std::int64_t age_ms, std::int64_t at_ms) const;
+  /// Whether timestamps of a slow clock, since corrected, may be below the cutoff and yet not due.
+  bool keeps_slow_stamps(std::int64_t age_ms) const;
 
   /// How much time does not count yet toward the longest ages, and the uptime until all of it does.
   std::int64_t gap_ms() const;
@@ -68,13 +72,15 @@ class AgeClock {
   bool take_as_correction();
   void add_correction(const Correction& correction);
   void forget_finished();
-  std::int64_t corrected_ms(std::int64_t stamp_ms) const;
+  std::int64_t corrected_ms(std::int64_t stamp_ms, std::int64_t age_ms) const;
+  bool applies(const Correction& correction, std::int64_t age_ms) const;
   /// Zero unless the jump is a gap that does not count yet toward the age.
   std::int64_t wait_left_ms(const Jump& jump, std::int64_t age_ms) const;
 
   State state_;
   protocol::Instant at_;
   std::int64_t grace_ms_ = INT64_MAX;
+  bool has_past_ = false;
 };
 
 }  // namespace braid::storage

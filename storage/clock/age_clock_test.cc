@@ -114,6 +114,25 @@ TEST(AgeClock, ACorrectionOfLessThanADayAcrossARestartIsNotTakenForDowntime) {
   EXPECT_EQ(machine.left_ms(slow_stamp, kHour), 50 * kMinute);
 }
 
+TEST(AgeClock, ALongerDowntimeDoesNotHideTheCorrectionOfASlowClock) {
+  Machine machine;
+  machine.jump(-2 * kHour);
+  const std::int64_t slow_stamp = machine.clock.now_ms();
+  machine.restart(5 * kHour);
+  EXPECT_EQ(machine.left_ms(slow_stamp, 4 * kHour), kHour);
+  EXPECT_TRUE(machine.clock.state().jumps.empty());
+}
+
+TEST(AgeClock, ACorrectedSetbackKeepsOlderRecordsNoLongerThanTheGracePeriod) {
+  Machine machine;
+  const std::int64_t stamp = machine.stamp();
+  machine.run(6 * kDay);
+  machine.jump(-6 * kDay);
+  machine.jump(6 * kDay);
+  machine.run(kDay + 1);
+  EXPECT_TRUE(machine.clock.is_older(stamp, kWeek));
+}
+
 TEST(AgeClock, TimestampsOfAClockThatWasAheadBeyondTheWaitStillExpire) {
   Machine machine;
   machine.jump(kDecade);
@@ -196,7 +215,10 @@ class WrongClockRun {
     const bool is_huge = draws_.coin();
     const std::int64_t size_ms = is_huge ? ++huge_errors_ * kDecade / 2 : 2 * kDay + draws_.below(kWeek);
     if (!is_huge) late_ms_max_ += size_ms;  // its timestamps can be mistaken for right ones
-    set_error(draws_.coin() ? size_ms : -size_ms);
+    const bool is_slow = draws_.coin();
+    wall_slack_ms_ = is_slow && !is_huge && retention_ms_ > kDay ? size_ms : 0;
+    downtimes_ms_ = is_slow && retention_ms_ > kDay ? kHour : 0;
+    set_error(is_slow ? -size_ms : size_ms);
     for (int step = 0; step < 3; ++step) pass(draws_.below(std::min(retention_ms_, kDay) / 3));
     set_error(0);
     const bool has_wait = !machine_.clock.state().jumps.empty();
@@ -207,6 +229,7 @@ class WrongClockRun {
  private:
   struct Thing {
     std::int64_t stamp_ms, born_ms;
+    std::int64_t early_ms_max;  // a small correction of a slow clock lasts only for the grace period
   };
   std::int64_t true_ms() const { return machine_.clock.now_ms() - error_ms_; }
 
@@ -219,17 +242,20 @@ class WrongClockRun {
   }
 
   void pass(std::int64_t duration_ms) {
-    for (const std::int64_t stamp_ms : {machine_.stamp(), machine_.clock.now_ms(), true_ms()})
-      things_.push_back({stamp_ms, true_ms()});
+    const std::int64_t missed_ms = error_ms_ != 0 ? downtimes_ms_ : 0;
+    things_.push_back({true_ms(), true_ms(), 0});
+    things_.push_back({machine_.stamp(), true_ms(), missed_ms});
+    things_.push_back({machine_.clock.now_ms(), true_ms(), error_ms_ != 0 ? wall_slack_ms_ : 0});
     machine_.run(duration_ms);
     if (draws_.coin()) machine_.restart(0);
     const AgeClock& clock = machine_.clock;
     for (const Thing& thing : things_) {
       const std::int64_t overdue_ms = true_ms() - thing.born_ms - retention_ms_;
       const bool is_expired = clock.is_older(thing.stamp_ms, retention_ms_);
-      ASSERT_TRUE(!is_expired || overdue_ms > 0) << "early by " << -overdue_ms;
+      ASSERT_TRUE(!is_expired || overdue_ms > -thing.early_ms_max) << "early by " << -overdue_ms;
       ASSERT_TRUE(is_expired || overdue_ms <= late_ms_max_ || error_ms_ != 0) << "late by " << overdue_ms;
-      ASSERT_TRUE(is_expired || thing.stamp_ms >= clock.cutoff_ms(retention_ms_, clock.now_ms()));
+      ASSERT_TRUE(is_expired || clock.keeps_slow_stamps(retention_ms_) ||
+                  thing.stamp_ms >= clock.cutoff_ms(retention_ms_, clock.now_ms()));
     }
   }
 
@@ -239,6 +265,8 @@ class WrongClockRun {
   std::int64_t error_ms_ = 0;
   std::int64_t huge_errors_ = 0;
   std::int64_t late_ms_max_ = 0;
+  std::int64_t wall_slack_ms_ = 0;
+  std::int64_t downtimes_ms_ = 0;
   std::vector<Thing> things_;
 };
 

@@ -170,7 +170,7 @@ asio::awaitable<void> GroupCopier::copy_group(Step& step, std::size_t index, boo
     topics = followed_topics_of(*image, source, local);
     const GroupRules rules{all_brokers_support(*image, FeatureLevel::kMigration),
                            finalized_level(*image, KafkaFeature::kShare) > 0, is_refresh_,
-                           context_.groups.time().wall.milliseconds};
+                           context_.groups.time().retention_start().milliseconds};
     return plan_group({query.id, query.is_share, source, local, topics, step.confirmed}, rules,
                       rounds_.memory(query.id));
   };

@@ -295,7 +295,7 @@ void TieredPartitions::announce_expiry(Topic& topic, const TopicImage& image, co
   if (left_ms <= 0 || topic.has_announced_expiry) return;
   const RemotePartition& remote = remote_or_default(*image.settings, partition.place().index);
   const RetentionLimits limits{.ms = image.settings->cleaning.retention_ms};
-  if (!remote.has_records() || limits.ms < 0 ||
+  if (!remote.has_records() || limits.ms < (disk_of(partition).holds_retention ? 0 : left_ms) ||
       storage::later_by(remote.totals.oldest_age_from_ms, limits.ms) >= storage::later_by(context_.wall_ms(), left_ms))
     return;
   topic.has_announced_expiry = true;

@@ -73,9 +73,7 @@ Result<Offset> CompactionCheck::take_spans() {
       TRY(const std::int64_t oldest_ms, load_oldest_ms(cleanable_end_));
       if (partition_.due_ms(oldest_ms, std::min(policy_.segment_ms, policy_.compaction_lag_ms_max)) > now_ms_) break;
     }
-    const std::int64_t from_ms = partition_.age_from_ms(span, now_ms_);
-    const bool is_all_old = from_ms <= partition_.cutoff_ms(policy_.compaction_lag_ms_min, now_ms_);
-    if (!take(span.end, is_all_old ? from_ms : INT64_MAX, span.bytes))
+    if (!take(span.end, partition_.whole_age_from_ms(span, policy_.compaction_lag_ms_min, now_ms_), span.bytes))
       return span.files > 1 ? cleanable_end_ : std::min(span.end, partition_.stable_end);  // too long to scan
   }
   return cleanable_end_;

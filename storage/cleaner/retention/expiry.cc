@@ -39,9 +39,7 @@ const Span* Expiry::take_spans() {
     const Span& span = partition_.spans[current_];
     // A size that is only an upper bound must not delete anything that precedes it.
     const bool is_excess = limit >= 0 && span.end >= unmeasured_end_ && left_bytes_ - span.bytes - step_.bytes >= limit;
-    // Above the cutoff, an expired timestamp does not prove that the earlier ones in the span have expired.
-    const std::int64_t from_ms = partition_.age_from_ms(span, now_ms_);
-    if (take(span, from_ms < timestamp_min().value_or(0) ? from_ms : INT64_MAX, is_excess)) continue;
+    if (take(span, partition_.whole_age_from_ms(span, partition_.policy.retention_ms, now_ms_), is_excess)) continue;
     offered_ = current_;
     return span.begin < end_ && (partition_.policy.retention_ms >= 0 || excess_bytes() > 0) ? &span : nullptr;
   }

@@ -11,7 +11,8 @@
 namespace braid::storage {
 namespace {
 
-constexpr const char* kGraceAdvice = "Set log.cleaner.grace.ms=0 to end the grace period now";
+constexpr const char* kGraceAdvice =
+    "Set log.cleaner.grace.ms=0 to end the grace period now, and delete that setting afterwards";
 
 std::int64_t whole_ms_between(protocol::Instant from, protocol::Instant to) {
   return std::chrono::floor<std::chrono::milliseconds>(to - from).count();
@@ -41,8 +42,10 @@ std::int64_t GracePeriod::left_ms() const {
 
 GracePeriod::Change GracePeriod::update(AgeClock latest, std::int64_t grace_ms) {
   grace_ms_ = grace_ms;
-  const auto existing = std::exchange(initial_topics_, std::nullopt);
-  Change change{.jump_ms = existing ? load(*existing) : 0};
+  const Result<std::int64_t> start_jump_ms = initial_topics_ ? load(*initial_topics_, latest) : std::int64_t{0};
+  if (start_jump_ms.has_error()) return {};
+  const bool is_first = std::exchange(initial_topics_, std::nullopt).has_value();
+  Change change{.jump_ms = *start_jump_ms};
   const AgeClock before = std::exchange(ages_, std::move(latest));
   const std::int64_t elapsed_ms = whole_ms_between(before.instant(), ages_.instant());
   uptime_ms_ += elapsed_ms;
@@ -59,7 +62,7 @@ GracePeriod::Change GracePeriod::update(AgeClock latest, std::int64_t grace_ms) 
     change.has_ended = true;
   }
   is_holding_ = hold_.has_value();
-  if (existing || change.jump_ms != 0 || change.has_ended || is_save_due() ||
+  if (is_first || change.jump_ms != 0 || change.has_ended || is_save_due() ||
       ages_.state().corrections != before.state().corrections)
     save();
   if (change.has_ended && left_ms() == 0)
@@ -69,8 +72,13 @@ GracePeriod::Change GracePeriod::update(AgeClock latest, std::int64_t grace_ms) 
 }
 
 // A missing or damaged file counts as an upgrade, which is the safe side.
-std::int64_t GracePeriod::load(const std::set<TopicId>& existing) {
+Result<std::int64_t> GracePeriod::load(const std::set<TopicId>& existing, AgeClock& latest) {
   const Result<CleanerState> saved = CleanerState::load(access_.store().relocated_files().file_system());
+  const auto pass_on = [&] {
+    access_.host().ages().inherit(saved->clock);
+    latest = access_.host().ages();
+  };
+  if (saved.has_value()) TRY_DO(access_.host().on_lane(pass_on));
   if (!existing.empty()) hold_ = saved.has_value() ? saved->hold : CleanerState::Hold{.topics = existing};
   const std::int64_t downtime_ms = saved.has_value() ? ages_.now_ms() - saved->clock.now_ms : 0;
   downtime_ms_ = std::max<std::int64_t>(downtime_ms, 0);
@@ -122,11 +130,11 @@ void GracePeriod::report_jump(std::int64_t jump_ms, bool is_at_start) {
 
 void GracePeriod::report_cause() {
   if (hold_)
-    access_.host().report(CleanerHost::Severity::kWarning,
-                          "retention and compaction have never run on this data directory; they are on hold for "
-                          "existing topics for another " +
-                              minutes_text(grace_ms_ - hold_->elapsed_ms) + ", and no group offsets expire. " +
-                              kGraceAdvice);
+    access_.host().report(
+        CleanerHost::Severity::kWarning,
+        "cleaner-state was missing or damaged, as after an upgrade; retention and compaction are on hold for "
+        "existing topics for another " +
+            minutes_text(grace_ms_ - hold_->elapsed_ms) + ", and no group offsets expire. " + kGraceAdvice);
   if (ages_.gap_ms() > 0)
     access_.host().report(CleanerHost::Severity::kWarning,
                           "a long downtime or a jump of the clock does not count toward the age of records, offsets "
@@ -151,7 +159,8 @@ Result<void> GracePeriod::report(const Survey& survey, Retention& retention) {
     const TopicId& topic = partition.entry.key.topic;
     const CleaningPolicy& policy = partition.policy;
     const bool is_held = hold_ && hold_->topics.contains(topic);
-    const bool waits = ages_.gap_ms() > 0 && policy.retention_ms >= 0;
+    // With a shorter retention, the records expire one by one before then.
+    const bool waits = ages_.gap_ms() > 0 && policy.retention_ms >= ages_.wait_left_ms();
     if (!(is_held || waits) || announced.contains(topic) || partition.spans.empty()) continue;
     // Tiered storage names the topics that will lose remote records.
     if (partition.has_local_limits || partition.frees_full_disk) continue;

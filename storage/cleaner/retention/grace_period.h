@@ -49,8 +49,8 @@ class GracePeriod {
   bool is_holding() const { return is_holding_; }
 
  private:
-  /// Returns the jump since the last run.
-  std::int64_t load(const std::set<TopicId>& existing);
+  /// Returns the jump since the last run, and fails only during shutdown. The saved state can change `latest`.
+  Result<std::int64_t> load(const std::set<TopicId>& existing, AgeClock& latest);
   bool is_save_due() const;
   void save();
   void report_jump(std::int64_t jump_ms, bool is_at_start);

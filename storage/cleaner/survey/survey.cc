@@ -60,6 +60,15 @@ std::int64_t SurveyedPartition::age_from_ms(const Span& span, std::int64_t now_m
   return span.begin < doubtful_end ? std::max(dated_ms, arrival_ms(std::min(span.end, doubtful_end))) : dated_ms;
 }
 
+// Younger batches from a slow clock can hide behind the greatest timestamp, but not before a span that is old itself.
+std::int64_t SurveyedPartition::whole_age_from_ms(const Span& span, std::int64_t age_ms, std::int64_t now_ms) const {
+  const std::int64_t from_ms = age_from_ms(span, now_ms);
+  if (age_ms < 0 || from_ms > cutoff_ms(age_ms, now_ms)) return INT64_MAX;
+  if (clock == nullptr || !clock->keeps_slow_stamps(age_ms)) return from_ms;
+  const auto next = std::ranges::upper_bound(spans, span.end, {}, &Span::end);
+  return next != spans.end() && due_ms(age_from_ms(*next, now_ms), age_ms) <= now_ms ? from_ms : INT64_MAX;
+}
+
 void CutTracker::pass(const protocol::RecordBatch& batch) {
   cut_ = {.offset = Offset{batch.next_offset()}};
   while (!spans_.empty() && spans_.front().end < cut_.offset) {

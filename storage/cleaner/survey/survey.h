@@ -73,6 +73,8 @@ struct SurveyedPartition {
   std::int64_t age_from_ms(Offset end, std::int64_t timestamp_max, std::int64_t now_ms) const;
   /// The latest such time of the span's batches.
   std::int64_t age_from_ms(const Span& span, std::int64_t now_ms) const;
+  /// The same for one of `spans`, or INT64_MAX unless that time can prove that all its batches have reached the age.
+  std::int64_t whole_age_from_ms(const Span& span, std::int64_t age_ms, std::int64_t now_ms) const;
 };
 
 using Survey = std::vector<SurveyedPartition>;
