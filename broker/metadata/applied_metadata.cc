@@ -28,16 +28,18 @@ std::vector<TopicChange> topic_changes(const MetadataImage& before, const Metada
 
 /// How much of a full disk's reserve the decision may use. Fails with disk_full if its new partitions do not fit.
 Result<storage::Purpose> admit_decision(const MetadataDecision& decision, HostedStore& store) {
-  constexpr std::size_t kNewPartitionBytes = 256;        // its entry in the log or the catalog, and in a snapshot
-  constexpr std::int32_t kSmallTopicPartitionsMax = 64;  // a larger topic must leave the cleaner its space
+  constexpr std::size_t kNewPartitionBytes = 256;         // its entry in the log or the catalog, and in a snapshot
+  constexpr std::int32_t kSmallTopicPartitionsMax = 64;   // a larger topic must leave the cleaner its space
+  constexpr std::size_t kEssentialConfigBytesMax = 1024;  // no value that frees space is longer
   storage::Purpose purpose = storage::Purpose::kUpkeep;
   for (const MetadataRecord& record : decision) {
     protocol::Reader in(record);
     const MetadataType type{in.i16()};
     const std::int16_t version = in.i16();
     // Committing an upload lets the local records go.
-    if (type == MetadataType::kTopicRemoved || type == MetadataType::kConfig || type == MetadataType::kRemoteTopic ||
-        type == MetadataType::kRemoteStore)
+    if (type == MetadataType::kTopicRemoved ||
+        (type == MetadataType::kConfig && record.size() <= kEssentialConfigBytesMax) ||
+        type == MetadataType::kRemoteTopic || type == MetadataType::kRemoteStore)
       purpose = storage::Purpose::kEssential;
     if (type != MetadataType::kTopic) continue;
     protocol::Arena arena;

@@ -10,7 +10,7 @@ from harness.cluster_admin import Admin
 from harness.disks import BATCH, STORAGE_ERROR, fill, small_disk, until_refused
 from harness.group_calls import GroupClient, refusal
 from harness.http_pages import ON, get, http_port
-from harness.records_on_the_wire import delete_records, produce
+from harness.records_on_the_wire import delete_records, produce, record_batch
 from harness.releases import released_program
 from harness.server_process import HOST, reserve_port
 from harness.transaction_calls import Producer, Session
@@ -73,6 +73,16 @@ class Reserve(SmallVolume):
         self.assertEqual(self.client.committed("g0", "kept", [0]), {0: 7})
         self.delete_and_resume()
 
+    def test_the_indexes_of_many_partitions_do_not_take_the_reserve_at_a_restart(self) -> None:
+        self.prepare(64)
+        self.assertEqual(self.admin.create("many", 600), 0)
+        for _ in range(2):
+            self.assertEqual(len(self.admin.produce("many", range(600), record_batch(value=b"v" * 5000))), 600)
+        self.assertEqual(until_refused(self.client, "large"), STORAGE_ERROR)
+        self.assertEqual(self.broker.stop(), 0)
+        self.start(PROGRAM)
+        self.delete_and_resume()
+
     def test_a_volume_without_a_size_accepts_records(self) -> None:
         self.prepare(0)
         self.assertEqual(shutil.disk_usage(self.disk).total, 0)
@@ -88,7 +98,7 @@ class StuckDirectory(SmallVolume):
         self.prepare(128, earlier)
         while all(produce(self.client, name, 0, batch=BATCH).error == 0 for name in ("kept", "large")):
             pass
-        self.commit_until_refused(groups=100)
+        self.commit_until_refused(groups=400)
         fill(self.disk / "last-blocks")
         errors = (self.admin.configure(TOPIC, "large", {"retention.bytes": (1 << 40) + index}) for index in range(10_000))
         self.assertEqual(next(filter(None, errors), 0), STORAGE_ERROR)

@@ -116,15 +116,30 @@ Result<void> CatalogWriter::commit(const Logs& logs) {
     const std::shared_ptr<const SegmentList> list = log->segments();
     segments.insert(segments.end(), list->begin(), list->end());
   }
+  // Indexes must not take the space that deletions need. Recovery rebuilds one that is shorter than the catalog says.
+  constexpr std::int64_t kIndexBlocksBytes = 2 * 4096;
+  const auto has_space_for = [this](std::size_t count) {
+    return budget_.has_space(static_cast<std::int64_t>(count) * kIndexBlocksBytes - budget_.headroom_bytes() / 2);
+  };
+  constexpr std::size_t kFewSegmentsMax = 8;  // their indexes fit into the first part of the reserve
+  const bool is_cheap = segments.size() <= kFewSegmentsMax && !budget_.is_exhausted();
+  std::size_t indexed = is_cheap || has_space_for(segments.size()) ? segments.size() : 0;
+  for (; indexed < segments.size() && has_space_for(1); ++indexed) {
+    TRY_DO(segments[indexed]->flush());
+    TRY_DO(budget_.measure());
+  }
+  if (indexed < segments.size()) {
+    const auto sync_log = [&](std::size_t i) { return segments[indexed + i]->sync_log(); };
+    TRY_DO(pool_.run(segments.size() - indexed, sync_log, kCheckpointThreads));
+    segments.resize(indexed);
+    for (const auto& log : logs) mark_changed(log);
+  }
   TRY_DO(sync(segments, logs.size()));
   return catalog_.commit(entries);
 }
 
 /// Makes the segments durable with their indexes.
 Result<void> CatalogWriter::sync(const SegmentList& segments, std::size_t partition_count) {
-  // The last blocks belong to deletions. Recovery rebuilds an index that is shorter than the catalog says.
-  if (budget_.is_exhausted())
-    return pool_.run(segments.size(), [&](std::size_t i) { return segments[i]->sync_log(); }, kCheckpointThreads);
   if (partition_count > separate_syncs_max_)
     TRY_DO(pool_.run(segments.size(), [&](std::size_t i) { return segments[i]->write_back(); }, kCheckpointThreads));
   return pool_.run(segments.size(), [&](std::size_t i) { return segments[i]->sync(); }, kCheckpointThreads);

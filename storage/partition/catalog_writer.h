@@ -24,8 +24,7 @@ namespace braid::storage {
 class CatalogWriter {
  public:
   /// The arguments must outlive this object.
-  CatalogWriter(FileSystem& files, Catalog& catalog, IoPool& pool, const WriteBudget& budget,
-                std::size_t separate_syncs_max)
+  CatalogWriter(FileSystem& files, Catalog& catalog, IoPool& pool, WriteBudget& budget, std::size_t separate_syncs_max)
       : files_(files), catalog_(catalog), pool_(pool), budget_(budget), separate_syncs_max_(separate_syncs_max) {}
 
   /// Performs the changes with one catalog commit. Without `create_files`, new partitions get no files yet.
@@ -62,7 +61,7 @@ class CatalogWriter {
   FileSystem& files_;
   Catalog& catalog_;
   IoPool& pool_;
-  const WriteBudget& budget_;
+  WriteBudget& budget_;
   const std::size_t separate_syncs_max_;
 
   std::mutex commit_mutex_;  // held while waiting for the disk; taken before mutex_

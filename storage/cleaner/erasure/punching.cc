@@ -137,12 +137,19 @@ Result<void> PunchingJob::punch_shared_files(const Survey& survey, std::span<con
   const SpaceReport report = report_space(survey, files);
   std::erase_if(files_, [&](const auto& each) { return !report.files.contains(each.first); });
   LayoutSpace& layout = access_.store().layout();
+  std::int64_t reserve_bytes = 0;
+  TRY_DO(access_.host().on_lane([&] { reserve_bytes = layout.reserve_bytes(); }));
+  // Even a part of the split file needs some space, which any other file may have to give.
+  const auto is_needed = [&](const SharedFile& file) {
+    return is_oversized(file) || (split_file && !file.active &&
+                                  access_.disk_pressure().available_bytes + reserve_bytes < kRelocationSlackBytes);
+  };
   for (const auto& [position, use] : report.files) {
     // Each attempt reads the headers of the whole file.
     const std::int64_t bytes_min = lent == LentBytes::kRevoke || position == split_file
                                        ? kPunchedLogBytesMin
                                        : std::max(disk.available_bytes / 2, use.file.bytes / kPunchesPerLogFileMax);
-    if (!is_oversized(use.file) || use.live_bytes == 0 || use.dead_bytes() - files_[position].dead_bytes < bytes_min ||
+    if (use.live_bytes == 0 || use.dead_bytes() - files_[position].dead_bytes < bytes_min || !is_needed(use.file) ||
         !is_supported())
       continue;
     if (use.file.active) return access_.host().on_lane([&] { layout.roll(); });

@@ -17,8 +17,13 @@ Result<void> BlockSupply::start() {
   const LogGeometry& geometry = shard_.geometry;
   const LogPosition end = shard_.tail.end();
   shard_.room.prepared(geometry.place_in_file(end) == 0 ? end : LogPosition{round_up(end.value, kBlockBytes)});
-  while (shard_.room.prepared().value - end.value < 2 * shard_.options.essential_bytes) {
-    const BlockPreparation next = piece(shard_.room.prepared(), shard_.options.prepared_piece_bytes);
+  // So little free space may be a released reserve, which the cleaner needs.
+  const bool is_full =
+      std::cmp_less(space.available_bytes, std::min(volume_.sizes.reserve_bytes_max(), kSpaceReserveBytesMax));
+  const std::int64_t piece_bytes =
+      std::min(shard_.options.prepared_piece_bytes, is_full ? kFullDiskPieceBytes : INT64_MAX);
+  while (shard_.room.prepared().value - end.value < (is_full ? 1 : 2) * shard_.options.essential_bytes) {
+    const BlockPreparation next = piece(shard_.room.prepared(), piece_bytes);
     const auto done = prepare_blocks(shard_.files, next);
     if (is_disk_full(done)) return start_on_full_disk();
     TRY_DO(done);
@@ -254,8 +259,10 @@ std::unique_ptr<StoreChore> BlockSupply::roll_chore(LogPosition file) {
     finish_roll(file, shard_.room.prepared());
     return nullptr;
   }
-  const BlockPreparation first = next_preparation(shard_.geometry, next, shard_.options.prepared_piece_bytes,
-                                                  shard_.identity.store, shard_.identity.seed);
+  // Without a reserve, the next file needs no more blocks than this one has left.
+  const std::int64_t left_bytes = reserve_.is_released() ? round_up(ahead_bytes() + 1, kFullDiskPieceBytes) : INT64_MAX;
+  BlockPreparation first = piece(next, shard_.options.prepared_piece_bytes);
+  first.end.value = next.value + std::min(first.end.value - next.value, std::max(left_bytes, kFullDiskPieceBytes));
   auto chore =
       std::make_unique<FunctionChore>([this, first, has_reserve = reserve_.held_bytes() > 0]() -> Result<void> {
         Result<void> allocated = allocate_blocks(shard_.files, first);
