@@ -7,6 +7,8 @@
 #include "broker/coordinator/runtime/coordinator_log.h"
 #include "broker/coordinator/runtime/limits.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/partition/log_figures.h"
+#include "broker/partition/stored_partitions.h"
 #include "broker/runtime/spawn.h"
 #include "storage/relocation/relocating_store.h"
 
@@ -34,7 +36,7 @@ boost::asio::awaitable<void> CoordinatorLog::renew() {
   expire_history();
   history_.renew(end_place());
   HostedStore& store = partition_->store();
-  const decltype(renewed_in_) file(&store, store.log().progress().written.value / store.log().file_bytes());
+  const decltype(renewed_in_) file(&store, store.figures().progress.written.value / log_file_bytes(store));
   // A second copy in the same file frees nothing, and would take the space that other work needs.
   if (file == renewed_in_ && !store.has_space_for(storage::Purpose::kProduce)) co_return trim();
   while (!has_resigned() && !lane().failed()) {

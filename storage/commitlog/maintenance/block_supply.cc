@@ -37,7 +37,7 @@ Result<void> BlockSupply::start() {
 /// allocated, so that the store can open.
 Result<void> BlockSupply::start_on_full_disk() {
   const std::int64_t essential_bytes = shard_.options.essential_bytes;
-  if (ahead_bytes() >= essential_bytes) return protocol::ok();
+  if (ahead_bytes() > essential_bytes / 2) return protocol::ok();  // release_chore() takes more when it is needed
   TRY_DO(reserve_.release());
   // Otherwise the program that has filled the disk could take the released space before the first deletion does.
   TRY_DO(allocate_up_to(essential_bytes));
