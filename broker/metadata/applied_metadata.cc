@@ -1,7 +1,10 @@
 #include "broker/metadata/applied_metadata.h"
 
+#include <algorithm>
+
 #include "broker/metadata/local_replicas.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/partition/stored_partitions.h"
 #include "protocol/base/check.h"
 #include "protocol/messages/meta_topic.h"
 #include "storage/errors.h"
@@ -26,19 +29,25 @@ std::vector<TopicChange> topic_changes(const MetadataImage& before, const Metada
   return changes;
 }
 
+/// Even a flood of configuration changes leaves the shared log enough blocks for a deletion and its snapshot.
+bool is_essential_config(const MetadataRecord& record, HostedStore& store) {
+  constexpr std::size_t kRecordBytesMax = 1024;  // no value that frees space is longer
+  constexpr std::int64_t kLeftBytesMax = 128 << 10;
+  const auto left_bytes = static_cast<std::size_t>(std::min(kLeftBytesMax, log_file_bytes(store) / 32));
+  return record.size() <= kRecordBytesMax && store.has_space_for(storage::Purpose::kEssential, left_bytes);
+}
+
 /// How much of a full disk's reserve the decision may use. Fails with disk_full if its new partitions do not fit.
 Result<storage::Purpose> admit_decision(const MetadataDecision& decision, HostedStore& store) {
-  constexpr std::size_t kNewPartitionBytes = 256;         // its entry in the log or the catalog, and in a snapshot
-  constexpr std::int32_t kSmallTopicPartitionsMax = 64;   // a larger topic must leave the cleaner its space
-  constexpr std::size_t kEssentialConfigBytesMax = 1024;  // no value that frees space is longer
+  constexpr std::size_t kNewPartitionBytes = 256;        // its entry in the log or the catalog, and in a snapshot
+  constexpr std::int32_t kSmallTopicPartitionsMax = 64;  // a larger topic must leave the cleaner its space
   storage::Purpose purpose = storage::Purpose::kUpkeep;
   for (const MetadataRecord& record : decision) {
     protocol::Reader in(record);
     const MetadataType type{in.i16()};
     const std::int16_t version = in.i16();
     // Committing an upload lets the local records go.
-    if (type == MetadataType::kTopicRemoved ||
-        (type == MetadataType::kConfig && record.size() <= kEssentialConfigBytesMax) ||
+    if (type == MetadataType::kTopicRemoved || (type == MetadataType::kConfig && is_essential_config(record, store)) ||
         type == MetadataType::kRemoteTopic || type == MetadataType::kRemoteStore)
       purpose = storage::Purpose::kEssential;
     if (type != MetadataType::kTopic) continue;
