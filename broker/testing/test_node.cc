@@ -1,5 +1,7 @@
 #include "broker/testing/test_node.h"
 
+#include <fmt/format.h>
+
 #include <array>
 #include <boost/asio/co_spawn.hpp>
 #include <exception>
@@ -41,7 +43,9 @@ StorageSettings small_storage(const Config& config) {
 }
 
 StoreParts open_metadata_store(OpenedDirectories& opened) {
-  protocol::check(opened.open_metadata().empty(), "the metadata directory opens");
+  const std::string problem = opened.open_metadata();
+  if (!problem.empty()) fmt::print(stderr, "{}\n", problem);
+  protocol::check(problem.empty(), "the metadata directory opens");
   return parts_of(opened.metadata());
 }
 

@@ -112,12 +112,15 @@ class DirectorySimulation {
 
   void load_with_fault(std::optional<Flood>& flood) {
     using enum SimulatedProducer::Kind;
+    site_.volumes.stalls().set_enabled(true);
+    site_.volumes.stalls().arm(site_.scenario.stalls_per_episode);
+    // Without other clients, files die whole. With them, most files need the cleaner.
+    if (flood && site_.random.chance(1, 2)) flood->stay_nearly_full();
     SiteLoad load(site_);
     for (const auto kind : {kIdempotent, kIdempotent, kTransactionsV1, kTransactionsV1, kTransactionsV2})
       load.add_producer(kind, site_.admin.partitions());
-    load.add_operator(!flood);
-    site_.volumes.stalls().set_enabled(true);
-    site_.volumes.stalls().arm(site_.scenario.stalls_per_episode);
+    if (!flood || site_.random.chance(1, 2)) load.add_operator(!flood);
+    if (flood && site_.random.chance(1, 6)) flood->stay_nearly_full();
     if (flood) flood->fill(load);
     watch_relocation(1500ms);
     for (const NamedPartition& partition : std::set(site_.admin.partitions())) site_.consumer.stall(partition);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 
 #include "broker/directories/testing/machine/deterministic_threads.h"
 #include "broker/directories/testing/machine/journal.h"
@@ -16,7 +17,7 @@ Flood::Flood(SimulatedSite& site) : site_(site) {
   const auto directories = site_.admin.describe_directories();
   // The metadata directory is preferred, because commits and configuration changes need its space.
   for (int left = 20; left > 0 && targets_.empty(); --left) {
-    path_ = site_.random.chance(1, 3) ? site_.paths.front() : site_.choose(site_.paths);
+    path_ = site_.random.chance(1, 6) ? site_.paths.front() : site_.choose(site_.paths);
     for (const NamedPartition& partition : site_.admin.partitions())
       if (directories.at(path_).partitions.contains(partition)) targets_.insert(partition);
   }
@@ -26,9 +27,8 @@ Flood::Flood(SimulatedSite& site) : site_(site) {
 void Flood::fill(SiteLoad& load) {
   count_event("floods", path_);
   load.add_producer(SimulatedProducer::Kind::kBulk, targets_);
-  if (site_.random.chance(1, 2)) hold_level();
   const std::uint64_t refusals = site_.history.refusals();
-  if (!poll_until([&] { return site_.history.refusals() > refusals; }, 8s)) return;
+  if (!poll_until([&] { return site_.history.refusals() > refusals; }, 7s)) return;
   count_event("floods that were refused", path_);
   if (path_ != site_.paths.front() || site_.random.chance(1, 3)) return;
   count_event("commit storms on a full disk");
@@ -37,16 +37,38 @@ void Flood::fill(SiteLoad& load) {
   load.set_commit_storm(false);
 }
 
-/// Deletes the oldest records whenever they exceed some share of the volume. This is the steady state of a small
-/// volume, and it goes on while the cleaner stalls.
-void Flood::hold_level() {
-  const auto level_bytes = static_cast<std::int64_t>(site_.scenario.volume_bytes * (20 + site_.random.below(40)) / 100);
-  count_event("floods held at a level", std::to_string(level_bytes));
-  for (const protocol::Instant end = virtual_now() + 10s; virtual_now() < end; site_.pause(400ms)) {
-    const std::int64_t bytes = site_.admin.describe_directories().at(path_).bytes;
-    if (bytes <= level_bytes) continue;
-    for (const NamedPartition& partition : targets_)
-      if (!delete_records(partition, 100 - 100 * level_bytes / bytes)) return;
+/// Checks records that are deleted before the next audit. Reading maps their files, which keeps those from being
+/// reused, so not every deletion is preceded by this.
+void Flood::read_targets() {
+  for (const NamedPartition& partition : targets_) site_.consumer.read_all(partition);
+}
+
+void Flood::write_until(std::int64_t free_bytes) {
+  constexpr std::uint64_t kBatchBytesMax = 200'000;
+  const protocol::Instant deadline = virtual_now() + 2s;
+  while (virtual_now() < deadline &&
+         std::cmp_greater(site_.volumes.disk(path_).files->space()->available_bytes, free_bytes))
+    if (!write_plain_batch(site_.broker, site_.history, site_.choose(targets_), site_.random.below(kBatchBytesMax)))
+      return;
+}
+
+void Flood::stay_nearly_full() {
+  constexpr int kRounds = 5;
+  const auto free_bytes = static_cast<std::int64_t>(2 + site_.random.below(6)) << 20;
+  const auto is_stalled = [this] { return site_.volumes.stalls().is_stalled(site_.volumes.disk(path_).identity); };
+  count_event("volumes kept nearly full", path_);
+  write_until(free_bytes);
+  for (int round = 0; round < kRounds; ++round) {
+    if (!delete_from(targets_, static_cast<std::int64_t>(1 + site_.random.below(70)))) return;
+    pass_time(100ms);
+    write_until(free_bytes);
+    if (!poll_until(is_stalled, 1100ms)) continue;
+    count_event("replacements of all records during a stall");
+    if (!delete_from(site_.admin.partitions(), 100)) return;
+    pass_time(100ms);
+    write_until(free_bytes);
+    poll_until(std::not_fn(is_stalled), 4s);
+    read_targets();
   }
 }
 
@@ -61,10 +83,8 @@ bool Flood::delete_records(const NamedPartition& partition, std::int64_t percent
   count_event("deletions of records in a flood", fmt::format("{} % of {}", percent, partition.text()));
   return insist("records can be deleted on a full disk", partition.text(), [&] {
     const std::optional<PartitionOffsets> offsets = site_.consumer.offsets(partition);
-    if (!offsets) return false;
-    const std::int64_t below = offsets->start + (offsets->end - offsets->start) * percent / 100;
-    if (percent < 100) site_.consumer.read_all(partition, below);  // no audit will see these records
-    return site_.admin.delete_records(partition, below);
+    return offsets &&
+           site_.admin.delete_records(partition, offsets->start + (offsets->end - offsets->start) * percent / 100);
   });
 }
 
@@ -89,17 +109,22 @@ bool Flood::free_some() {
     return insist("a topic can be altered on a full disk", topic, [&] { return site_.admin.alter(topic, policy); });
   }
   const auto percent = static_cast<std::int64_t>(1 + site_.random.below(100));
-  if (choice < 5) return delete_records(partition, percent);
-  return std::ranges::all_of(targets_, [&](const NamedPartition& each) { return delete_records(each, percent); });
+  return choice < 5 ? delete_records(partition, percent) : delete_from(targets_, percent);
+}
+
+bool Flood::delete_from(const std::set<NamedPartition>& partitions, std::int64_t percent) {
+  return std::ranges::all_of(partitions, [&](const NamedPartition& each) { return delete_records(each, percent); });
 }
 
 void Flood::free_in_steps() {
-  for (std::uint64_t left = 2 + site_.random.below(5); left > 0 && free_some(); --left) site_.pause(3000ms);
+  for (std::uint64_t left = 2 + site_.random.below(5); left > 0 && free_some(); --left) {
+    site_.pause(3000ms);
+    if (site_.random.chance(1, 3)) read_targets();
+  }
 }
 
 void Flood::free_all() {
-  for (const NamedPartition& partition : site_.admin.partitions())
-    if (!delete_records(partition, 100)) return;
+  if (!delete_from(site_.admin.partitions(), 100)) return;
   constexpr std::chrono::seconds kResumingPatience{30};
   for (const NamedPartition& partition : site_.admin.partitions())
     if (!poll_until([&] { return write_plain_batch(site_.broker, site_.history, partition, 1000); }, kResumingPatience))

@@ -24,15 +24,17 @@ SiteScenario SiteScenario::draw(std::string layout, storage::SplitMix& random) {
     drawn.segment_bytes = one_of({1 << 20, kDefaultBytes});
   }
   // With the short timeout, a stall can take its directory offline, and a broker reopens that only a few times.
-  const bool stalls_often = random.chance(1, 2);
+  const bool stalls_often = random.chance(drawn.has_small_volumes ? 2 : 1, 3);
   if (stalls_often) drawn.stall_timeout_ms = 30'000;
-  drawn.stalls_per_episode = stalls_often ? 12 : random.below(2);
+  drawn.stalls_per_episode = stalls_often ? 5 : random.below(2);
+  drawn.uses_zero_copy = !drawn.has_small_volumes || random.chance(1, 2);
   return drawn;
 }
 
 std::string SiteScenario::text() const {
   return fmt::format(
-      "{}, relocate={}, volumes of {} MiB, files of {} KiB, segments of {} KiB, grace of {} ms, {} stalls in an "
+      "{}, relocate={}, volumes of {} MiB, files of {} KiB, segments of {} KiB, grace of {} ms, {} kinds of stall in "
+      "an "
       "episode",
       layout, relocates_scattered ? "auto" : "space", volume_bytes >> 20, file_bytes >> 10, segment_bytes >> 10,
       grace_ms, stalls_per_episode);
@@ -52,6 +54,7 @@ void SimulatedSite::start_broker(const std::string& lost) {
       {"commitlog.file.bytes", std::to_string(scenario.file_bytes)},
       {"commitlog.tail.bytes", scenario.has_small_volumes ? "1048576" : "65536"},
       {"log.segment.bytes", std::to_string(scenario.segment_bytes)},
+      {"fetch.zero.copy.enable", scenario.uses_zero_copy ? "true" : "false"},
       {"log.retention.ms", "-1"},
       {"log.initial.task.delay.ms", "1000"},
       {"log.retention.check.interval.ms", check_ms},

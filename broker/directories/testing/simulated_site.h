@@ -28,6 +28,7 @@ struct SiteScenario {
   bool relocates_scattered = false;  // otherwise commitlog.relocate is space
   bool has_small_volumes = false;
   bool cleans_topics = false;  // otherwise only the operator deletes records
+  bool uses_zero_copy = true;
   bool destroys_directories = false;
   std::uint64_t volume_bytes = std::uint64_t{1} << 40;
   std::int64_t file_bytes = 128 << 10;

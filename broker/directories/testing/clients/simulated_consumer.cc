@@ -100,11 +100,11 @@ std::optional<PartitionOffsets> SimulatedConsumer::offsets(const NamedPartition&
   return PartitionOffsets{*start, *stable, *end};
 }
 
-std::optional<ServedPartition> SimulatedConsumer::read_all(const NamedPartition& partition, std::int64_t below) {
+std::optional<ServedPartition> SimulatedConsumer::read_all(const NamedPartition& partition) {
   const std::optional<PartitionOffsets> range = offsets(partition);
   if (!range) return std::nullopt;
   ServedPartition served{range->start};
-  for (std::int64_t next = range->start; next < std::min(range->end, below);) {
+  for (std::int64_t next = range->start; next < range->end;) {
     const std::optional<Reply> reply = fetch(partition, next, next < range->stable);
     const auto response = reply ? receive<FetchRequest, FetchResponse>(*reply, kConsumerFetchVersion) : nullptr;
     next = response == nullptr ? -1 : add_served(response->message, partition, served);

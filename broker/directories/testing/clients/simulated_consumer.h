@@ -24,7 +24,7 @@ class SimulatedConsumer {
   /// Nothing if the partition is not available.
   std::optional<PartitionOffsets> offsets(const NamedPartition& partition);
   /// Reads the partition's stable batches, and then the others. Nothing if a fetch fails.
-  std::optional<ServedPartition> read_all(const NamedPartition& partition, std::int64_t below = INT64_MAX);
+  std::optional<ServedPartition> read_all(const NamedPartition& partition);
   /// The same with retries, because the log start may move meanwhile. A lasting failure is a violation.
   std::optional<ServedPartition> read_available(const NamedPartition& partition);
 

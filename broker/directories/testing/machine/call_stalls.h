@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string_view>
 #include <utility>
 
@@ -33,22 +34,25 @@ enum class DiskCall : std::uint8_t {
 enum class FileRole : std::uint8_t { kCommitLog, kSegment, kOther };
 FileRole role_of_path(std::string_view path);
 
-/// Stalls single file system calls for seconds, while all other calls continue. For deterministic threads only.
+/// Stalls one call of a disk at a time for seconds, so that all other work overtakes it. For deterministic threads
+/// only.
 class CallStalls {
  public:
   explicit CallStalls(std::uint64_t seed) : random_(seed) {}
 
-  /// Draws `count` pairs of a call and a role, each with the same probability, and stalls one future call of each. A
-  /// pair stays armed until its call comes, so a rare call is as likely to stall as a frequent one.
+  /// Draws `count` kinds of call, each with the same probability, and stalls one future call of each kind for each role
+  /// of a file. That stays armed until the call comes, so a rare call is as likely to stall as a frequent one.
   void arm(std::uint64_t count);
   /// Stalls happen only while they are enabled, and disabling ends the current ones. Returns the earlier setting.
   bool set_enabled(bool is_enabled);
-  /// Blocks if this call is one to stall.
-  void enter(DiskCall call, std::string_view path);
+  bool is_stalled(std::uint64_t disk) const { return stalled_disks_.contains(disk); }
+  /// Blocks if this call is one to stall. It traces the call if the path begins with BRAID_TRACED_PATH.
+  void enter(std::uint64_t disk, DiskCall call, std::string_view path);
 
  private:
   storage::SplitMix random_;
   std::map<std::pair<DiskCall, FileRole>, protocol::Instant> armed_;  // from when on
+  std::set<std::uint64_t> stalled_disks_;
   bool is_enabled_ = false;
 };
 

@@ -21,7 +21,7 @@ constexpr std::string_view kShardName = "/shard-0";
 /// What one opening of a disk shares with its files.
 struct DiskSeam {
   void enter(DiskCall call, std::string_view path) const {
-    stalls.enter(call, path);
+    stalls.enter(disk.identity, call, path);
     disk.delay(call == DiskCall::kSync || call == DiskCall::kSyncDirectory ? kSyncLatencyMax : kCallLatencyMax);
   }
 

@@ -31,6 +31,8 @@ void count_event(std::string_view what, std::string_view detail, std::size_t cou
   fmt::print(stderr, "{}{} {}: {} [{}]\n", kCountedPrefix, count, what, detail, journal_time());
 }
 
+void trace_event(std::string_view text) { fmt::print(stderr, "trace: {} [{}]\n", text, journal_time()); }
+
 void tally_event(const std::string& what) { ++journal_tallies[what]; }
 
 void write_tallies() {

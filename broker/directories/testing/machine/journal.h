@@ -16,6 +16,8 @@ void count_event(std::string_view what, std::string_view detail = {}, std::size_
 /// Counts an event that is too frequent for a line of its own. write_tallies() records the sums.
 void tally_event(const std::string& what);
 void write_tallies();
+/// Writes a line without changing the course of the run. It may overtake lines of the broker's log.
+void trace_event(std::string_view text);
 void report_violation(std::string_view invariant, std::string_view detail);
 bool has_violations();
 /// All that was written to a file from `begin` on.

@@ -11,14 +11,15 @@
 namespace braid::broker {
 namespace {
 
-/// This much takes 8 ms of a cloud volume, which is about what a durable write may wait.
-constexpr std::uint64_t kUnpacedBurstBytesMax = std::uint64_t{1} << 20;
+/// One read of about 1 MiB may have begun before the log became busy.
+constexpr std::uint64_t kUnpacedBurstBytesMax = std::uint64_t{2} << 20;
 constexpr std::chrono::milliseconds kUnpacedBurstTime{20};
 constexpr std::chrono::milliseconds kLogIsBusyAfterSync{500};
 
-/// A stated exception counts as unpaced, so that none can cover bulk I/O.
+/// A stated exception counts as unpaced, so that it cannot cover bulk I/O.
 bool takes_its_turn(const storage::File& file) {
-  return file.is_paced() || storage::IoPermit::is_held() ||
+  const bool is_log_idle = file.scheduler() != nullptr && !file.scheduler()->is_pacing();
+  return is_log_idle || file.is_paced() || storage::IoPermit::is_held() ||
          storage::UnpacedIo::reason() == storage::UnpacedIo::kWriteBackFollows;
 }
 
@@ -35,6 +36,9 @@ void PacingWatch::note_transfer(const storage::File& file, std::string_view path
   if (now - log_synced_at_ > kLogIsBusyAfterSync || takes_its_turn(file)) return;
   const std::string thread = own_thread_name();
   if (writes_the_log(thread)) return;
+  // The lane reads the producer state of a store that has just opened. No write is accepted meanwhile.
+  if (storage::UnpacedIo::reason().starts_with("the lane is blocked"))
+    return tally_event("transfers that blocked the lane");
   Burst& burst = bursts_[thread];
   if (now - burst.began_at > kUnpacedBurstTime) burst = {now};
   burst.bytes += bytes;

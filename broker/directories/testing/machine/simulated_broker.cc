@@ -7,6 +7,7 @@
 
 #include "broker/directories/testing/machine/deterministic_threads.h"
 #include "broker/runtime/spawn.h"
+#include "storage/env/io_scheduler.h"
 #include "storage/env/mapped_file.h"
 
 namespace braid::broker {
@@ -40,6 +41,7 @@ void SimulatedBroker::start(const TestNode::Settings& settings) {
 }
 
 void SimulatedBroker::serve(const TestNode::Settings& settings) {
+  const storage::UnpacedIo unpaced("the lane is blocked by its own I/O");
   TestNode process(settings, volumes_);
   node_ = &process;
   wake_threads(this);
