@@ -308,9 +308,10 @@ TEST(StoreFaultOfReads, LackOfDescriptorsOrMemoryIsNotReportedAsCorruption) {
     for (const auto& [operation, error] : {std::pair(Operation::kOpen, EMFILE), std::pair(Operation::kRead, ENOMEM)}) {
       ColdStore cold;
       CommitLogStore& store = cold.store.store();
-      cold.store.files().plan({.operation = operation, .path_prefix = folder, .error = error});
+      cold.store.files().plan({.operation = operation, .path_prefix = folder, .for_ever = true, .error = error});
       const auto read = store.read(*store.plan_read(cold.store.named("a"), {Offset{0}, Offset{2}, 1}));
       EXPECT_EQ(read.error().value(), error) << folder;
+      cold.store.files().clear_faults();
       EXPECT_EQ(cold.unreadable(), std::set<std::int64_t>{});
     }
   }
