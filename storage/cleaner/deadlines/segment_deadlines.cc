@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
-#include <optional>
 
 #include "storage/cleaner/limits.h"
 
@@ -19,19 +18,18 @@ std::array<const Span*, 2> find_cut_segments(const SurveyedPartition& partition)
   return {own != spans.begin() ? if_cut(spans.front()) : nullptr, own != spans.end() ? if_cut(*own) : nullptr};
 }
 
-/// `seen_ms` is when the deletion was noticed, or nullopt if it may have happened at any time.
-std::int64_t segment_deadline_ms(const SurveyedPartition& partition, const Span& span,
-                                 std::optional<std::int64_t> seen_ms, std::int64_t now_ms,
-                                 std::int64_t check_interval_ms) {
+/// `seen_ms` is when the deletion was noticed. If it `is_inherited`, it may have happened at any time before.
+std::int64_t segment_deadline_ms(const SurveyedPartition& partition, const Span& span, std::int64_t seen_ms,
+                                 bool is_inherited, std::int64_t now_ms, std::int64_t check_interval_ms) {
   const CleaningPolicy& policy = partition.configured;
   const auto expiry_ms = [&](std::int64_t timestamp) {
     return policy.retention_ms >= 0 && timestamp >= 0 ? partition.due_ms(timestamp, policy.retention_ms) : INT64_MAX;
   };
   const std::int64_t first_expiry_ms = expiry_ms(span.first_timestamp);
-  const std::int64_t assumed_ms = first_expiry_ms <= now_ms ? first_expiry_ms : std::min(span.first_timestamp, now_ms);
+  const std::int64_t assumed_ms = first_expiry_ms <= now_ms ? first_expiry_ms : std::min(span.first_timestamp, seen_ms);
   // A batch without a usable timestamp may have expired a step before it was deleted.
-  if (seen_ms && (span.first_timestamp < 0 || span.first_timestamp > *seen_ms)) *seen_ms -= retention_step(policy).ms;
-  const std::int64_t deleted_ms = std::min(seen_ms.value_or(assumed_ms), first_expiry_ms);
+  if (span.first_timestamp < 0 || span.first_timestamp > seen_ms) seen_ms -= retention_step(policy).ms;
+  const std::int64_t deleted_ms = std::min(is_inherited ? assumed_ms : seen_ms, first_expiry_ms);
   // If the whole segment expires in time, retention deletes it. A follower learns of that up to a check later.
   const std::int64_t last_expiry_ms = expiry_ms(span.timestamp_max);
   const std::int64_t deadline_ms = later_by(deleted_ms, policy.segment_ms);
@@ -58,8 +56,8 @@ std::vector<SegmentDeadlines::Deadline> SegmentDeadlines::update(const Survey& s
       const Deletion& deletion =
           deletions_.try_emplace(key, Deletion{span->first_timestamp, now_ms, !has_begun_}).first->second;
       if (!span->dead_bytes || policy.segment_ms == INT64_MAX) continue;
-      const auto seen_ms = deletion.is_inherited ? std::nullopt : std::optional(deletion.seen_ms);
-      std::int64_t at_ms = segment_deadline_ms(partition, *span, seen_ms, now_ms, check_interval_ms);
+      std::int64_t at_ms =
+          segment_deadline_ms(partition, *span, deletion.seen_ms, deletion.is_inherited, now_ms, check_interval_ms);
       if (deletion.is_inherited)
         at_ms = std::max(at_ms, deletion.seen_ms + std::min(policy.segment_ms, kShrinkingStartDelayMs));
       if (const auto copied = copied_ms_.find(key); copied != copied_ms_.end())

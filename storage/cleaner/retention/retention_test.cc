@@ -75,6 +75,21 @@ TEST_P(TopicRetention, FutureAndMissingTimestampsAgeFromWhenTheyWereFirstSeen) {
   for (const int topic : {1, 2}) expect_contents(topic, {});
 }
 
+TEST_P(TopicRetention, ASegmentWithFutureTimestampsIsShrunkAfterARestart) {
+  world.create(1, CleaningPolicy{});
+  CleaningPolicy& policy = world.policies[CleanedStore::topic_id(1)];
+  policy.segment_ms = kHourMs;
+  policy.relocate_after_ms = 0;
+  for (int i = 0; i < 4; ++i) world.append(1, {{"k", "v", world.wall_ms + kTenYearsMs}});
+  world.clean(1000, 3);
+  ASSERT_TRUE(world.store->trim(world.id(1), Offset{2}).has_value());
+  world.settle();
+  restart();
+  world.clean(kHourMs / 2, 4);
+  EXPECT_GT(world.counters().shrinking_written_bytes, 0);
+  expect_contents(1, world.appended_from(1, 2));
+}
+
 TEST_P(TopicRetention, ClockJumpsWhileRunningDeleteNothing) {
   world.cleaner_settings.grace_ms = kHourMs;
   for (const int topic : {1, 2}) world.create(topic, {{.retention_ms = kHourMs}});
