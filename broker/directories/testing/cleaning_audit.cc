@@ -80,8 +80,9 @@ class CleaningAudit {
     for (const std::string& directory : site_.paths) {
       if (keeps_unknown_partition(directory)) continue;
       visit_files(*site_.volumes.disk(directory).files, "", [&](const std::string& path, storage::File& file) {
-        if (path.starts_with(kDiscardedDirectory)) return;  // erasure does not cover set-aside files
-        if (path == "reserve") return;  // it is never written, but a power loss may expose freed blocks in it
+        // Erasure does not cover set-aside files, or the freed blocks that a power loss exposes in preallocated ones.
+        if (path.starts_with(kDiscardedDirectory) || path.starts_with("cut/") || path.ends_with(".cut")) return;
+        if (path == "reserve" || path == "directories.tmp") return;
         for (const auto& [serial, partition] : labels_in(whole_content(file)))
           if (site_.history.policy(partition.topic).segment_ms <= segment_ms && must_be_erased(partition, serial))
             found = fmt::format("{} in {}/{}", batch_label(partition, serial), directory, path);

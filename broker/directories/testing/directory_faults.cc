@@ -47,8 +47,9 @@ void DirectoryFaults::stop_broker() {
               storage::name_of(variant));
   site_.consumer.release_stalled();
   if (!is_clean) site_.volumes.cut_power();
+  if (is_clean) site_.calendar.shutdown_begins();
   site_.broker.stop(is_clean);
-  site_.calendar.broker_stopped(is_clean);
+  site_.calendar.broker_stopped();
   site_.volumes.restart(variant);
 }
 

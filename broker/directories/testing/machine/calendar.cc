@@ -29,14 +29,14 @@ void Calendar::broker_starts() { started_at_ms_ = virtual_now_ms(); }
 
 void Calendar::broker_serves() { serves_from_uptime_ms_ = uptime_ms(); }
 
-void Calendar::broker_stopped(bool is_clean) {
+void Calendar::broker_stopped() {
   earlier_uptime_ms_ = uptime_ms();
   started_at_ms_.reset();
-  if (is_clean) saved_at_uptime_ms_ = earlier_uptime_ms_;
 }
 
 void Calendar::skip(std::int64_t duration_ms) {
   shift_wall_clock(std::chrono::milliseconds(duration_ms));
+  if (has_apparent_setback_) ambiguous_ms_ += duration_ms;
   if (!started_at_ms_) downtime_ms_ += duration_ms;
   if (duration_ms > (started_at_ms_ ? kCalendarJumpGapMs : kCalendarDowntimeGapMs))
     gaps_.push_back({duration_ms, uptime_ms(), started_at_ms_ ? 0 : uptime_ms() - saved_at_uptime_ms_});
@@ -51,6 +51,7 @@ void Calendar::correct() {
   protocol::check(!gaps_.empty() && gaps_.back().duration_ms == error_ms_, "the clock is wrong by the last gap");
   shift_wall_clock(std::chrono::milliseconds(-std::exchange(error_ms_, 0)));
   mistakes_.push_back({uptime_ms() - gaps_.back().at_uptime_ms, true_ms()});
+  if (mistakes_.back().lasted_ms + kCalendarNoticeMs >= grace_ms_) has_apparent_setback_ = true;
   gaps_.pop_back();
 }
 
@@ -66,7 +67,7 @@ std::int64_t Calendar::may_expire_until_ms(std::int64_t retention_ms) const {
 
 std::int64_t Calendar::has_expired_until_ms(std::int64_t retention_ms) const {
   const std::int64_t wait_ms = std::min(grace_ms_, retention_ms) + kCalendarNoticeMs;
-  std::int64_t until_ms = true_ms() - retention_ms;
+  std::int64_t until_ms = true_ms() - retention_ms - ambiguous_ms_;
   for (const Gap& gap : gaps_)
     if (uptime_ms() - std::max(gap.at_uptime_ms, serves_from_uptime_ms_) < wait_ms)
       until_ms -= gap.duration_ms + gap.unsaved_ms;

@@ -19,7 +19,9 @@ class Calendar {
 
   void broker_starts();
   void broker_serves();
-  void broker_stopped(bool is_clean);
+  /// The broker saves its clock at the beginning of a clean shutdown.
+  void shutdown_begins() { saved_at_uptime_ms_ = uptime_ms(); }
+  void broker_stopped();
 
   /// This time really passes: as downtime, or as a suspension of the running broker's machine.
   void skip(std::int64_t duration_ms);
@@ -50,6 +52,9 @@ class Calendar {
   std::vector<Gap> gaps_;
   std::vector<Mistake> mistakes_;
   std::int64_t error_ms_ = 0;
+  // A correction after the grace period looks like a setback, and time that is skipped later like its correction.
+  bool has_apparent_setback_ = false;
+  std::int64_t ambiguous_ms_ = 0;
   std::int64_t downtime_ms_ = 0;
   std::int64_t earlier_uptime_ms_ = 0;
   std::optional<std::int64_t> started_at_ms_;  // monotonic; nothing while the broker is down
