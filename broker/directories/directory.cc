@@ -33,6 +33,11 @@ bool is_still_without_space(storage::FileSystem& files) {
   return storage::is_disk_full(allocate());
 }
 
+void close_failed_store(DataDirectory& data) {
+  data.layout.abandon();
+  data.store->relocated_files().cache().close_all();
+}
+
 /// A directory that the ledger does not list was either given up, or added after the backup from which the metadata
 /// directory was restored. The partitions of one that was given up have been created anew.
 std::string objection_to_unrecorded(const Directory::Context& context, const storage::LogStore& store) {
@@ -150,7 +155,7 @@ asio::awaitable<std::string> Directory::open(SurveyedDirectory found) {
   const storage::DirectoryId id = found.record.self;
   std::list<OpenedDirectory>& openings = context_.opened.secondaries();
   const auto opened = openings.insert(openings.end(), OpenedDirectory{.in_use_as = id});
-  // A store that has failed keeps its files open, and with them its lock.
+  // A store that has failed keeps its lock.
   const auto locker = std::ranges::find(openings, id, &OpenedDirectory::stale_lock_of);
   const bool is_locked = locker != openings.end();
   boost::system::error_code unlocking;
@@ -159,6 +164,8 @@ asio::awaitable<std::string> Directory::open(SurveyedDirectory found) {
     if (is_locked) unlocking = context_.opened.remove_lock(path_).error();
     problem = unlocking ? "cannot remove shard-0/lock: " + unlocking.message()
                         : context_.opened.open_secondary(found, *opened);
+    // The reads that waited for a hung disk have opened files again.
+    if (opened_ != nullptr) close_failed_store(*opened_->data);
   };
   co_await thread_->finish(context_.registry.lane().loop(), work);
   if (is_locked && !unlocking) locker->stale_lock_of = {};
@@ -204,6 +211,7 @@ asio::awaitable<void> Directory::watch() {
   const auto join = [this] {
     cleaner_.reset();
     failed_threads_.reset();
+    close_failed_store(*opened_->data);
   };
   co_await thread_->finish(loop, join);
   opened_->stale_lock_of = std::exchange(opened_->in_use_as, {});

@@ -109,6 +109,36 @@ TEST_F(DataDirectories, APartitionOfAnUnreachableDirectoryIsOfflineUntilThatRetu
   expect_places({"/a", "offline"});
 }
 
+class OfflineDirectory : public DataDirectories, public testing::WithParamInterface<const char*> {};
+INSTANTIATE_TEST_SUITE_P(Layouts, OfflineDirectory, testing::Values("commitlog", "partition"),
+                         [](const auto& layout) { return std::string(layout.param); });
+
+TEST_P(OfflineDirectory, DoesNotKeepTheSpaceOfDeletedFiles) {
+  constexpr std::size_t kRecordBytes = 500'000;
+  start("/a,/b", {{"storage.layout", GetParam()}});
+  create_topic(*node, "t", 2);
+  const std::string value(kRecordBytes, 'v');
+  ASSERT_EQ(produce(*node, batch_of_values({value}), {.partition = 1}).error, protocol::ErrorCode::kNone);
+  volumes.set_reachable("/b", false);
+  expect_places({"/a", "offline"});
+
+  storage::MemoryFileSystem& disk = volumes.shard("/b");
+  // The store's threads may create files until they have ended.
+  const auto is_freed = [&] {
+    const std::vector<storage::DirectoryEntry> entries = disk.list("").value();
+    const auto remove = [&](const auto& entry) { return storage::remove_tree(disk, entry.name).has_value(); };
+    return std::ranges::all_of(entries, remove) &&
+           disk.space()->total_bytes - disk.space()->available_bytes < kRecordBytes;
+  };
+  const protocol::Instant deadline = node->node().clock.now() + std::chrono::seconds(10);
+  bool was_freed = false;
+  node->run_until([&] {
+    was_freed = was_freed || is_freed();
+    return was_freed || node->node().clock.now() > deadline;
+  });
+  EXPECT_TRUE(was_freed);
+}
+
 TEST_F(DataDirectories, AMovedPartitionKeepsItsRecordsAcrossARestart) {
   start("/a,/b");
   create_topic(*node, "t");

@@ -93,6 +93,12 @@ Result<void> CommitLogBackground::close() {
   return is_disk_full(released) ? protocol::ok() : released;
 }
 
+void CommitLogBackground::abandon() {
+  writer_->close_files();
+  shard_.files.cached().forget("commitlog");
+  shard_.queue_files.forget("consumequeue");
+}
+
 void CommitLogBackground::appended(const ShardPartition& partition, const EntryHeader& header,
                                    std::size_t waiting_before) {
   blocks_.appended(header.size_bytes);

@@ -28,6 +28,8 @@ class CommitLogBackground final : public BackgroundWork, private ConcurrentWork 
   Result<void> start(protocol::WallTime now);
   /// See CommitLogStore::close().
   Result<void> close();
+  /// See OpenedStore::abandon().
+  void abandon();
 
   /// The store reports its changes with these three. `waiting_before` is the queue's waiting_bytes() before the append.
   void appended(const ShardPartition& partition, const EntryHeader& header, std::size_t waiting_before);

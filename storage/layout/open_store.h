@@ -29,6 +29,9 @@ struct OpenedStore {
   LogStore& store() const { return commit_log ? static_cast<LogStore&>(*commit_log) : *partition; }
   LogFootprint footprint() const { return commit_log ? commit_log->footprint() : partition->footprint(); }
   Result<void> close() const { return commit_log ? commit_log->close() : partition->close(); }
+  /// Closes the files of a failed store whose threads have ended, so that they keep no space once its successor has
+  /// deleted them. Reads that are still running stay safe. Any thread; may wait for the disk, and may be repeated.
+  void abandon() const { commit_log ? commit_log->background().abandon() : partition->abandon(); }
 };
 
 struct OpenReport {

@@ -33,6 +33,8 @@ class PartitionStore final : public LogStore, public BackgroundWork {
                                                       PartitionReport& report);
   /// The clean shutdown, after which the next open scans nothing. No other thread may be using the store.
   Result<void> close();
+  /// See OpenedStore::abandon().
+  void abandon() { cache_.close_all(); }
 
   /// Lane.
   LogFootprint footprint() const;

@@ -7,6 +7,13 @@ std::size_t FileCache::open_count() const {
   return slots_.size();
 }
 
+void FileCache::close_all() {
+  std::list<Slot> closing;  // closed after the mutex is released
+  const std::lock_guard lock(mutex_);
+  for (const Slot& slot : slots_) slot.owner->slot_.reset();
+  closing.swap(slots_);
+}
+
 Result<std::shared_ptr<File>> CachedFile::open() {
   auto& slots = cache_.slots_;
   std::shared_ptr<File> file;

@@ -25,6 +25,8 @@ class FileCache {
 
   FileSystem& file_system() const { return files_; }
   std::size_t open_count() const;
+  /// Evicts every file.
+  void close_all();
 
  private:
   friend class CachedFile;
@@ -55,6 +57,8 @@ class CachedFile {
   void close();
 
  private:
+  friend class FileCache;
+
   FileCache& cache_;
   const std::string path_;
   std::optional<std::list<FileCache::Slot>::iterator> slot_;  // guarded by the cache's mutex, as are the next two

@@ -186,6 +186,13 @@ Result<void> LogWriter::sync() {
   return sync_locked();
 }
 
+void LogWriter::close_files() {
+  progress_.fail();
+  const std::lock_guard lock(sync_mutex_);
+  file_.reset();
+  buffered_file_.reset();
+}
+
 Result<void> LogWriter::sync_metadata() {
   const std::lock_guard lock(sync_mutex_);
   return file_ == nullptr ? protocol::ok() : file_->sync();

@@ -53,6 +53,8 @@ class LogWriter {
   bool wants_background_sync() const { return delegated_.load() > progress_.synced().value; }
   /// Any thread. Makes everything written so far durable.
   Result<void> sync();
+  /// Nothing may be written or synced afterwards.
+  void close_files();
 
  private:
   LogWriter(FileSystem& files, Tail& tail, LogProgress& progress, Options options,
