@@ -31,7 +31,9 @@ std::int64_t segment_deadline_ms(const SurveyedPartition& partition, const Span&
   if (span.first_timestamp < 0 || span.first_timestamp > seen_ms) seen_ms -= retention_step(policy).ms;
   const std::int64_t deleted_ms = std::min(is_inherited ? assumed_ms : seen_ms, first_expiry_ms);
   // If the whole segment expires in time, retention deletes it. A follower learns of that up to a check later.
-  const std::int64_t last_expiry_ms = expiry_ms(span.timestamp_max);
+  // A timestamp from a clock that was ahead can be due before the batches that it hides.
+  const std::int64_t last_expiry_ms =
+      std::max(expiry_ms(span.timestamp_max), expiry_ms(std::min(span.timestamp_max, now_ms)));
   const std::int64_t deadline_ms = later_by(deleted_ms, policy.segment_ms);
   if (last_expiry_ms == INT64_MAX || last_expiry_ms > std::max(deadline_ms, later_by(deleted_ms, check_interval_ms)))
     return deadline_ms;
