@@ -128,7 +128,7 @@ std::string find_excess_space(SimulatedSite& site) {
     const storage::LogPosition end = store_at_path(site, directory).appended_end();
     visit_files(*site.volumes.disk(directory).files, "", [&](const std::string& path, storage::File& file) {
       const bool is_allocated_ahead = storage::log_file_position(path.substr(path.find('/') + 1)) >= end;
-      if (role_of_path(path) != FileRole::kOther && !is_allocated_ahead)
+      if (role_of_path(path) != FileRole::kOther && !is_allocated_ahead && !path.starts_with(kDiscardedDirectory))
         bytes += static_cast<std::int64_t>(*file.allocated_bytes());
     });
     const std::int64_t bytes_max = use.bytes * 3 / 2 + std::ssize(use.partitions) * kDeletedBytesPerPartition +
