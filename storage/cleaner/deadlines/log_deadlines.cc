@@ -134,7 +134,7 @@ void LogDeadlines::note_unrecorded_drops(const Round& round, const std::map<Topi
     if (const auto current = topics.find(id); current != topics.end())
       return known_or_default(current->second.segment_ms);
     if (const auto before = topics_.find(id); before != topics_.end())
-      return known_or_default(before->second.segment_ms);
+      return before->second.segment_ms == INT64_MAX ? 0 : before->second.segment_ms;  // as in note_drops()
     // Nothing is known about the settings of a topic that came and went since the last round.
     return file >= active_file_.value_or(round.files.back()) ? std::int64_t{0} : kUnknownSegmentMs;
   };

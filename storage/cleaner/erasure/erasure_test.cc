@@ -175,6 +175,20 @@ TEST_F(Erasure, CoversAPartitionThatWasMovingWheneverTheCleanerSawIt) {
   }
 }
 
+TEST_F(Erasure, CoversAMovingPartitionThatLeftJustBeforeACrash) {
+  world.moving.insert(CleanedStore::topic_id(kPersonal));
+  for (const bool moves_back : {false, true}) {
+    SCOPED_TRACE(moves_back);
+    write_beside_kept({});
+    wait(kCheckMs);
+    delete_topic();
+    if (moves_back) world.create(kPersonal, {{.segment_ms = kSegmentMs}});
+    ASSERT_TRUE(world.open().has_value());
+    wait(kSegmentMs + 2 * kCheckMs);
+    expect_erased();
+  }
+}
+
 TEST_F(Erasure, CoversTheRecordsOfAReplicaThatIsReset) {
   write_beside_kept({});
   ASSERT_TRUE(world.store->reset(world.id(kPersonal), Offset{1000}).has_value());

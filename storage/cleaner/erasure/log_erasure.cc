@@ -45,6 +45,10 @@ Result<void> LogErasure::run_round(const CleanerRound& round) {
   }));
   std::vector<LogPosition> files;
   const auto look = [&] {
+    // The last run has not stored the settings of a partition that only passed through this directory.
+    for (const auto& [key, entry_end] : inherited_)
+      if (const std::optional<CleaningPolicy> policy = access_.host().topic_policy({key.second, QueueId{0}}))
+        deadlines_.note_files({&key.first, 1}, erasure_ms(*policy), now_ms);
     deadlines_.note_drops(cleaned.changes().take_drops(), cleaned.changes().end(), now_ms);
     for (const SharedFile& file : layout.shared_files()) files.push_back(file.position);
     spares_ = layout.spare_files();
