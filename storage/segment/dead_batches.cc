@@ -37,6 +37,11 @@ Result<void> replace_batches(HolePuncher& puncher, const LocatedBatch& run) {
 
 Result<PunchOutcome> Segment::punch_below(Offset start, LentBytes lent) {
   const std::lock_guard lock(punch_mutex_);
+  const auto truncations = [this] {
+    const std::lock_guard state_lock(mutex_);
+    return truncations_;
+  };
+  const std::uint64_t truncations_before = truncations();
   // A search for a live offset begins at this index entry at the earliest, so its batch keeps a header of its own,
   // and the later ones stay.
   TRY(const SparseIndex::Prefix below, offsets_.below(&SparseIndex::Entry::key, start.value - base_.value));
@@ -47,6 +52,8 @@ Result<PunchOutcome> Segment::punch_below(Offset start, LentBytes lent) {
   BatchScanner scanner(*file, info().bytes, kSegmentSeekWindowBytes);
   std::optional<LocatedBatch> run;
   for (std::int64_t at = 0;;) {
+    // The log's writer is waiting. Placeholders without their holes are valid, as after a crash.
+    if (truncations() != truncations_before) return PunchOutcome::kPostponed;
     TRY(const std::optional<BatchSummary> batch, scanner.header_at(at));
     const bool is_deleted = batch && batch->end <= start && at <= below.last->value;
     if (run && is_deleted && at < below.last->value && batch->epoch == run->batch.epoch &&

@@ -114,8 +114,8 @@ void Segment::seal() {
 }
 
 Result<void> Segment::truncate(const SegmentInfo& kept) {
+  publish(kept);  // ends a running punch
   const std::lock_guard punch_lock(punch_mutex_);
-  publish(kept);
   TRY_DO(offsets_.truncate(kept.offset_entries));
   TRY_DO(times_.truncate(kept.time_entries));
   DroppedBytes dropped = kept.bytes < inherited_bytes_ ? DroppedBytes::kMaybeSent : DroppedBytes::kNeverSent;

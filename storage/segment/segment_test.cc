@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <chrono>
+#include <thread>
+
 #include "protocol/records/record_batch.h"
 #include "storage/errors.h"
 #include "storage/testing/env/file_text.h"
@@ -105,6 +108,27 @@ TEST_F(SegmentTest, RecoveryAdoptsOrTruncatesWhatFollowsTheKnownState) {
   EXPECT_EQ(segment_->recover()->truncated_bytes, 5 * kBatchBytes);
   reattach(whole);
   EXPECT_EQ(segment_->recover().error(), make_error_code(StorageErrc::corrupt));
+}
+
+// The log's writer truncates, and must not wait for the paced reads of a punch.
+TEST_F(SegmentTest, ATruncationEndsARunningPunch) {
+  fill(100, 500);
+  const SegmentInfo kept = segment_->prefix(Offset{480}).value();
+  std::thread writer;
+  int reads = 0;
+  files_.observe([&](const MemoryCall& call) {
+    if (call.operation != Operation::kRead || call.path != segment_->log_path() || reads++ > 0) return;
+    writer = std::thread([&] { expect_ok(segment_->truncate(kept)); });
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
+    while (segment_->info() != kept && std::chrono::steady_clock::now() < deadline) std::this_thread::yield();
+  });
+  const Result<PunchOutcome> punched = segment_->punch_below(Offset{400}, LentBytes::kWait);
+  writer.join();
+  files_.observe({});
+  EXPECT_EQ(punched.value(), PunchOutcome::kPostponed);
+  EXPECT_EQ(reads, 1);
+  EXPECT_EQ(segment_->punch_below(Offset{400}, LentBytes::kWait).value(), PunchOutcome::kDone);
+  EXPECT_EQ(bases_of(read(478, 1 << 20)), Bases{478});
 }
 
 TEST_F(SegmentTest, SurvivesCorruptAndMissingIndexes) {
