@@ -430,9 +430,15 @@ Bytes load_checkpoint_slot(FileSystem& files, int slot) {
 Result<void> store_checkpoint(FileSystem& files, int slot, ByteView bytes) {
   TRY(const std::unique_ptr<File> file, files.open(slot_path(slot), {.mode = OpenMode::kCreate}));
   TRY_DO(file->write(0, bytes));
-  TRY_DO(file->truncate(bytes.size()));
-  TRY_DO(file->sync());
-  return files.sync_directory("checkpoint");
+  const auto complete = [&]() -> Result<void> {
+    TRY_DO(file->truncate(bytes.size()));
+    TRY_DO(file->sync());
+    return files.sync_directory("checkpoint");
+  };
+  const Result<void> completed = complete();
+  // The slot may be valid, but holes do not spare the position of a checkpoint that has failed.
+  if (is_disk_full(completed)) TRY_DO(files.remove_file(slot_path(slot)));
+  return completed;
 }
 
 Result<void> remove_checkpoints(FileSystem& files) {

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <cerrno>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -126,6 +127,17 @@ TEST(Checkpoint, ThatIsCutShortLeavesTheOtherSlot) {
   EXPECT_FALSE(store_checkpoint(files, 1, slot).has_value());
   EXPECT_EQ(load_checkpoint_slot(files, 0), slot);
   EXPECT_TRUE(load_checkpoint_slot(files, 1) != slot);
+}
+
+TEST(Checkpoint, ThatMeetsAFullDiskAtAnyStepIsNotLoaded) {
+  const Bytes slot = encode_checkpoint({9, LogPosition{4400}, 5, 6}, kStore, some_state());
+  for (const Operation step : {Operation::kWrite, Operation::kTruncate, Operation::kSync, Operation::kSyncDirectory}) {
+    MemoryFileSystem files;
+    ASSERT_TRUE(files.make_directory("checkpoint").has_value());
+    files.plan({.operation = step, .error = ENOSPC});
+    EXPECT_TRUE(is_disk_full(store_checkpoint(files, 0, slot)));
+    EXPECT_TRUE(load_checkpoint_slot(files, 0) != slot) << static_cast<int>(step);
+  }
 }
 
 }  // namespace
