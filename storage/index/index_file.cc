@@ -8,12 +8,15 @@
 #include "protocol/base/check.h"
 #include "protocol/wire/reader.h"
 #include "protocol/wire/writer.h"
+#include "storage/env/io_admission.h"
 #include "storage/errors.h"
 
 namespace braid::storage {
 namespace {
 
 constexpr std::size_t kSlotPageBytes = 4096;
+/// Writing the clean pages between two dirty ones this close costs less than another paced write.
+constexpr std::size_t kJoinedSlotPagesMax = kIoOperationBytes / kSlotPageBytes;
 
 }  // namespace
 
@@ -90,8 +93,9 @@ Result<void> IndexFileWriter::write_slots() {
   for (std::size_t page = 0; page < dirty_pages_.size(); ++page) {
     if (!dirty_pages_[page]) continue;
     const std::size_t begin = page * kSlotPageBytes;
-    while (page < dirty_pages_.size() && dirty_pages_[page]) ++page;
-    const std::size_t end = std::min(page * kSlotPageBytes, table_.size());
+    for (std::size_t next = page + 1; next < dirty_pages_.size() && next - page <= kJoinedSlotPagesMax; ++next)
+      if (dirty_pages_[next]) page = next;
+    const std::size_t end = std::min((page + 1) * kSlotPageBytes, table_.size());
     TRY_DO(file_->write(begin, ByteView(table_).subspan(begin, end - begin)));
   }
   return protocol::ok();

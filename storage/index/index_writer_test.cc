@@ -179,6 +179,23 @@ TEST(IndexFormats, MatchTheDocuments) {
   EXPECT_EQ(index_file_path(protocol::kExampleTimestamp + 7), "index/20231114221320007");
 }
 
+TEST(IndexFileSlots, NearbyPagesShareOneWrite) {
+  constexpr std::int32_t kSlotsPerPage = 1024;
+  MemoryFileSystem files;
+  auto writer = IndexFileWriter::create(files, "file", {.slots = 200 * kSlotsPerPage, .entries = 50}).value();
+  const std::array pages{2, 4, 9, 17, 100, 103};
+  for (const std::int32_t page : pages) writer.add(page * kSlotsPerPage, page, 0);
+  ASSERT_TRUE(writer.write_entries());
+  const std::uint64_t before = files.calls(Operation::kWrite);
+  ASSERT_TRUE(writer.sync());
+  EXPECT_EQ(files.calls(Operation::kWrite) - before, 3U) << "the header and two runs of slots";
+  for (std::size_t index = 0; index < pages.size(); ++index) {
+    std::array<std::byte, kIndexFileSlotBytes> slot{};
+    ASSERT_TRUE(files.open("file", {}).value()->read(IndexGeometry::slot_position(pages[index] * kSlotsPerPage), slot));
+    EXPECT_EQ(std::to_integer<std::size_t>(slot.back()), index + 1);
+  }
+}
+
 TEST(TagQueue, MergesQueuesOfDifferentDensityAcrossFiles) {
   MemoryFileSystem files;
   ASSERT_TRUE(files.make_directory("tags"));
