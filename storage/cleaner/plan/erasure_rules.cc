@@ -27,7 +27,8 @@ class DueFiles {
       const auto deadline = state_.deadlines.find(spare.position);
       if (deadline == state_.deadlines.end() || !is_due(deadline->second, 0)) continue;
       plan_.discards_spares = true;
-      if (spare.is_in_log) roll_at(state_.active_since_ms + pause_ms_);
+      // Traffic would keep renewing a pause before it reaches that file. Each reuse causes at most one such roll.
+      if (spare.is_in_log) roll_at(state_.now_ms);
     }
     roll_at(find_roll_ms());
     plan_.memory.erasure_verdicts = std::move(verdicts_);

@@ -86,6 +86,28 @@ TEST(Planner, RewritesTheInternalTopicsForEachNewFileOnlyIfOtherRecordsFilledIt)
   }
 }
 
+TEST(Planner, RollsForADueReusedFileHoweverNewTheActiveFileIs) {
+  constexpr std::int64_t kNowMs = 1'700'000'000'000;
+  std::vector<FileUse> files(1);
+  files[0].file.position = LogPosition{9 * kFileBytes};
+  files[0].file.active = true;
+  const std::vector<SpareFile> spares{{LogPosition{0}, true}};
+  const auto rolls = [&](std::int64_t deadline_ms) {
+    const std::map<LogPosition, std::int64_t> deadlines{{LogPosition{0}, deadline_ms}};
+    const Survey survey;
+    return plan_cleaning({.survey = survey,
+                          .deadlines = deadlines,
+                          .files = files,
+                          .spares = spares,
+                          .active_since_ms = kNowMs,
+                          .now_ms = kNowMs},
+                         {})
+        .rolls;
+  };
+  EXPECT_FALSE(rolls(kNowMs + kHourMs));
+  EXPECT_TRUE(rolls(kNowMs));
+}
+
 /// A file that only internal records keep, and the active file.
 std::vector<FileUse> internally_pinned_file(std::int64_t number, std::int64_t internal_bytes) {
   std::vector<FileUse> files(2);
