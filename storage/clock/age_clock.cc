@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <cstdlib>
 #include <iterator>
 #include <optional>
@@ -74,7 +75,13 @@ void AgeClock::set_grace(std::int64_t grace_ms) {
 void AgeClock::add_jump(const Jump& jump) {
   if (std::abs(jump.offset_ms) <= kClockStepMsMax) return;
   std::vector<Jump> before = state_.jumps;
-  for (Jump& earlier : state_.jumps) earlier.offset_ms += jump.offset_ms;
+  for (std::size_t index = 0; index < before.size(); ++index) {
+    const std::int64_t next_offset_ms = index + 1 < before.size() ? before[index + 1].offset_ms : 0;
+    const bool is_setback = before[index].offset_ms > std::max<std::int64_t>(next_offset_ms, 0);
+    Jump& earlier = state_.jumps[index];
+    earlier.offset_ms += jump.offset_ms;
+    if (is_setback && earlier.offset_ms < -kClockStepMsMax) earlier.waited_ms = 0;  // it becomes a gap only now
+  }
   state_.jumps.push_back(jump);
   if (take_as_correction()) return;
   if (!is_beyond_tolerance(jump)) state_.jumps = std::move(before);  // an ordinary downtime passes on every clock

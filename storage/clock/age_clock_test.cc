@@ -145,6 +145,19 @@ TEST(AgeClock, TimestampsOfAClockThatWasAheadBeyondTheWaitStillExpire) {
   EXPECT_EQ(machine.left_ms(machine.stamp() + kHour, kWeek), kWeek + kHour) << "another machine's skew";
 }
 
+TEST(AgeClock, AJumpThatOvershootsASetbackGetsItsWholeWait) {
+  for (const bool is_direct : {true, false}) {
+    Machine machine;
+    machine.jump(-30 * kHour);
+    machine.run(2 * kHour);
+    const std::int64_t stamp = machine.stamp();
+    if (!is_direct) machine.jump(kDecade);
+    machine.jump(40 * kHour - (is_direct ? 0 : kDecade));
+    EXPECT_EQ(machine.left_ms(stamp, kHour), kHour);
+    EXPECT_EQ(machine.clock.wait_left_ms(), kDay);
+  }
+}
+
 TEST(AgeClock, EndlessJumpsTakeBoundedSpaceAndExpireNothingEarly) {
   Machine machine;
   std::vector<std::int64_t> stamps;
