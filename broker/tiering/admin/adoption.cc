@@ -37,10 +37,12 @@ struct AdoptionStep {
   std::optional<RemotePartition> state = {};  // to commit
 };
 
-AdoptionAction choose_adoption_action(UploadRelation relation, RemoteRequest::Discard discard) {
+AdoptionAction choose_adoption_action(const LaterUploads& uploads, RemoteRequest::Discard discard) {
+  const UploadRelation relation = uploads.relation;
   if (discard == RemoteRequest::Discard::kAll || relation == UploadRelation::kRestored) return AdoptionAction::kDiscard;
   if (relation == UploadRelation::kContinues) return AdoptionAction::kContinue;
-  return discard == RemoteRequest::Discard::kNothing ? AdoptionAction::kRefuse : AdoptionAction::kDiscard;
+  const bool refuses = discard == RemoteRequest::Discard::kNothing || uploads.lacks_later_object;
+  return refuses ? AdoptionAction::kRefuse : AdoptionAction::kDiscard;
 }
 
 std::string adoption_reason(const LaterUploads& uploads) {
@@ -173,7 +175,7 @@ class Adoption {
         continue;
       }
       writers_.insert(each.writers.begin(), each.writers.end());
-      const AdoptionAction action = choose_adoption_action(each.relation, job_.request.discard);
+      const AdoptionAction action = choose_adoption_action(each, job_.request.discard);
       if (action == AdoptionAction::kContinue) note_missing_objects(each);
       if (action == AdoptionAction::kDiscard) note_deleted_objects(each);
       steps_.push_back({std::move(each), action});
@@ -268,7 +270,7 @@ class Adoption {
     problems.emplace_back(
         job_.request.discard == RemoteRequest::Discard::kNothing
             ? "then repeat this command. With `--discard conflicting`, it deletes what still conflicts"
-            : "`--discard` cannot resolve these conflicts; the reason of each says how to continue");
+            : "this `--discard` cannot resolve these conflicts; the reason of each says how to continue");
   }
 
   /// Each refuses the adoption, unless the request discards.

@@ -88,7 +88,7 @@ TEST_P(AdoptionOfLostObjects, AMissingOrDamagedLaterUploadStopsTheAdoption) {
   tiered.restart_on_backup();
   ASSERT_TRUE(stops());
   const auto expect_refusal = [&](const std::string& key) {
-    for (const RemoteResponse& response : {dry_run(), adopt()}) {
+    for (const RemoteResponse& response : {dry_run(), adopt(), adopt(Discard::kConflicting)}) {
       EXPECT_TRUE(mentions(response, key));
       EXPECT_TRUE(mentions(response, "braid remote restore --from " + cluster_id() + " --skip-lost u`"));
     }

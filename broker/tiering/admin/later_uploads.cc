@@ -198,8 +198,9 @@ ObjectResult<std::string> check_later_objects(const RemoteJob& job, const Metada
     const ObjectResult<> read = verify(object);
     if (read.has_value()) continue;
     if (!is_object_loss(read.error())) return read.error();
-    return fmt::format("the upload of offsets {} to {} is missing or damaged: {}", object.begin.value,
-                       object.end.value - 1, read.error().message);
+    return fmt::format(
+        "the upload of offsets {} to {} is missing or damaged: {}. To continue, put it back, or use `--discard all`",
+        object.begin.value, object.end.value - 1, read.error().message);
   }
   return std::string();
 }
@@ -240,6 +241,7 @@ ObjectResult<> examine_later_manifest(const RemoteJob& job, const MetadataImage&
   TRY(uploads.reason, check_objects_of_local_records(job, tree, objects, uploads));
   if (uploads.reason.empty()) {
     TRY(uploads.reason, check_later_objects(job, image, objects, uploads));
+    uploads.lacks_later_object = !uploads.reason.empty();
   }
   uploads.has_lost_objects = !uploads.reason.empty();
   return {};

@@ -41,9 +41,10 @@ struct LaterUploads {
   std::vector<WriterId> writers = {};
   std::set<WriterId> continued_writers = {};        // of the uploads that an interrupted adoption has already continued
   std::optional<storage::Offset> missing_end = {};  // the bucket lacks the first objects, up to here
-  bool is_offline = false;        // so it is unknown whether the local log has the records of the missing objects
-  bool has_lost_objects = false;  // a restore needs --skip-lost
-  bool replaces_markers = false;  // the local log ends in markers that may contradict them, and restarts at their end
+  bool is_offline = false;          // so it is unknown whether the local log has the records of the missing objects
+  bool has_lost_objects = false;    // a restore needs --skip-lost
+  bool lacks_later_object = false;  // which is no conflict, so only Discard::kAll gives up the intact ones
+  bool replaces_markers = false;    // the local log ends in markers that may contradict them, and restarts at their end
 };
 
 /// The writers of the manifests that would stop the purge of an ended generation, such as a deleted topic's. Unless
