@@ -1,13 +1,15 @@
 """Clients of a broker whose full disk has only the space left that deletions need, and a volume that reports no size."""
 
 import contextlib
+import itertools
 import json
 import shutil
+import time
 import unittest
 
-from harness.broker import PROGRAM, TEST_DEFAULTS, BraidProcess, eventually, run
+from harness.broker import PATIENCE_SECONDS, PROGRAM, TEST_DEFAULTS, BraidProcess, eventually, run
 from harness.cluster_admin import Admin
-from harness.disks import BATCH, STORAGE_ERROR, fill, small_disk, until_refused
+from harness.disks import BATCH, MIB, STORAGE_ERROR, fill, small_disk, until_refused
 from harness.group_calls import GroupClient, refusal
 from harness.http_pages import ON, get, http_port
 from harness.records_on_the_wire import delete_records, produce, record_batch
@@ -22,7 +24,8 @@ COORDINATOR_NOT_AVAILABLE, TOPIC = 15, 2
 class SmallVolume(unittest.TestCase):
     def prepare(self, size_mib: int, program: str = PROGRAM) -> None:
         self.disk, self.port, self.commits = self.enterContext(small_disk(size_mib)), reserve_port(), 0
-        settings = {**TEST_DEFAULTS, **ON, "log.dirs": self.disk / "data", "listeners": f"PLAINTEXT://{HOST}:{self.port}", "log.retention.ms": -1}
+        settings = {**TEST_DEFAULTS, **ON, "log.dirs": self.disk / "data", "listeners": f"PLAINTEXT://{HOST}:{self.port}", "log.retention.ms": -1,
+                    "group.initial.rebalance.delay.ms": 0}
         self.broker = BraidProcess(self.enterContext(small_disk(16)) / "broker", settings)  # its log needs space
         self.addCleanup(self.broker.kill)
         self.admin = Admin(self.port)
@@ -81,6 +84,27 @@ class Reserve(SmallVolume):
         self.assertEqual(until_refused(self.client, "large"), STORAGE_ERROR)
         self.assertEqual(self.broker.stop(), 0)
         self.start(PROGRAM)
+        self.delete_and_resume()
+
+    def test_joins_leave_the_cleaner_its_space(self) -> None:
+        self.prepare(64)
+        self.assertEqual(until_refused(self.client, "large"), STORAGE_ERROR)
+        groups = (f"members-{number}" for number in itertools.count())
+
+        def join() -> None:
+            member, generation, _ = self.client.join(group := next(groups), "", 300_000, 30_000, metadata=b"s" * 6000)
+            self.client.sync(group, generation, member, {member: b"a" * 6000})
+
+        # A refusal can be temporary, while the log releases a part of its reserve.
+        joins, accepted_at = 0, time.monotonic()
+        while joins == 0 or time.monotonic() < accepted_at + 2.5:
+            self.assertLess(time.monotonic(), accepted_at + PATIENCE_SECONDS, "joins continue at first")
+            if refusal(join):
+                time.sleep(0.05)
+            else:
+                joins, accepted_at = joins + 1, time.monotonic()
+        reserve = self.disk / "data/shard-0/reserve"
+        self.assertGreater(shutil.disk_usage(self.disk).free + (reserve.stat().st_size if reserve.exists() else 0), 2 * MIB)
         self.delete_and_resume()
 
     def test_a_volume_without_a_size_accepts_records(self) -> None:

@@ -100,7 +100,7 @@ void ask(Node& node, GroupLog& log, const KeptRequest<JoinGroupRequest>& request
   question.member_id_required_first = request.head.version >= kMemberIdRequiredFrom;
   question.can_skip_assignment = request.head.version >= kSkipAssignmentFrom;
   GroupOutcome outcome;
-  if (log.admits_member()) {
+  if (log.admits_commit()) {
     log.machine().join(question, ticket, node.groups.time(), outcome);
   } else {
     JoinAnswer refusal;

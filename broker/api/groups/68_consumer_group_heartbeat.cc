@@ -141,7 +141,7 @@ boost::asio::awaitable<ConsumerHeartbeatResult> decide(Node& node, ConsumerHeart
   const GroupCoordinator::Access access = co_await node.groups.access(heartbeat.group_id, deadline);
   ConsumerHeartbeatResult failure{access.error};
   if (access.log == nullptr) co_return failure;
-  if (heartbeat.epoch == kJoinEpoch && !access.log->admits_member())
+  if (heartbeat.epoch == kJoinEpoch && !access.log->admits_commit())
     co_return ConsumerHeartbeatResult{ErrorCode::kCoordinatorNotAvailable};
 
   GroupMachine& machine = access.log->machine();

@@ -155,7 +155,7 @@ boost::asio::awaitable<Result> decide(Node& node, const Request& request) {
   const GroupCoordinator::Access access = co_await node.groups.access(heartbeat.group_id, deadline);
   Result failure{access.error};
   if (access.log == nullptr) co_return failure;
-  if (heartbeat.epoch == kJoinEpoch && !access.log->admits_member())
+  if (heartbeat.epoch == kJoinEpoch && !access.log->admits_commit())
     co_return Result{ErrorCode::kCoordinatorNotAvailable};
   GroupOutcome outcome;
   result =

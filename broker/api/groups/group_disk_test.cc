@@ -151,23 +151,23 @@ TEST(GroupDisk, WhileTheDiskIsFullNobodyWaitsBehindTheFirst) {
   EXPECT_EQ(fetch(node).offset, 2);
 }
 
-TEST(GroupDisk, WithoutSpaceForCommitsAGroupCanStillBeJoinedLeftAndDeleted) {
+TEST(GroupDisk, WithoutSpaceForCommitsAGroupCanStillBeReadLeftAndDeleted) {
   NarrowStore store;
   GroupNode node(kQuick, &store);
   node.find_coordinator();
   create_topic(node, "t");
   commit(node, 1);
+  const Membership member = join_fully(node);
+  sync(node, member);
   store.refusal = storage::StorageErrc::disk_full;
   store.last_refused = storage::Purpose::kCommit;
-  const Membership member = join_fully(node);
-  EXPECT_EQ(sync(node, member).error, ErrorCode::kNone);
   EXPECT_EQ(commit(node, 2, {.as = member}), ErrorCode::kCoordinatorNotAvailable);
+  EXPECT_EQ(join(node).error, ErrorCode::kCoordinatorNotAvailable);
   EXPECT_EQ(heartbeat(node, member), ErrorCode::kNone);
   EXPECT_EQ(fetch(node).offset, 1);
   EXPECT_EQ(leave(node, member.id), ErrorCode::kNone);
   EXPECT_EQ(delete_group(node), ErrorCode::kNone);
   store.last_refused = storage::Purpose::kUpkeep;
-  EXPECT_EQ(join(node).error, ErrorCode::kCoordinatorNotAvailable);
   EXPECT_EQ(delete_topic(node, "t"), ErrorCode::kNone);
 }
 

@@ -34,11 +34,6 @@ void GroupLog::tick() {
   write(std::move(outcome));
 }
 
-bool GroupLog::admits_member() {
-  constexpr std::size_t kRebalanceBytes = 64 * 1024;  // so that the assignment still fits
-  return admits_commit() || partition().store().has_space_for(storage::Purpose::kUpkeep, kRebalanceBytes);
-}
-
 bool GroupLog::skips_expiry_check(std::int64_t checks_max) {
   // A disk that refuses records may have refused commits since the last check, although it has space for one now.
   if (!admits_commit() || !partition().store().has_space_for(storage::Purpose::kProduce)) {

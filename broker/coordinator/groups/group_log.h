@@ -34,8 +34,6 @@ class GroupLog final : public CoordinatorLog {
   /// Responds to all waiting members with `error`.
   void end_waiting(protocol::ErrorCode error);
 
-  /// Members may join for longer than they may commit, so that they can read a topic before it is deleted.
-  bool admits_member();
   /// Call it once for each check of offset expiry. No offset expires while commits are refused, nor for as many checks
   /// afterwards, up to `checks_max`, because the groups could not renew their offsets in that time.
   bool skips_expiry_check(std::int64_t checks_max);
