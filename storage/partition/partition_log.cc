@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <boost/system/errc.hpp>
+#include <cstdlib>
 #include <functional>
 #include <utility>
 
@@ -99,14 +100,18 @@ std::size_t PartitionLog::count_fitting(std::span<const ByteView> batches, const
                                         protocol::WallTime now) const {
   SegmentInfo info = segments_->back()->info();
   if (info.bytes > 0 && (must_roll_ || has_full_index(info, policy))) return 0;
+  // Erasure cannot remove the active segment, and timestamps that do not advance would never end it. After a restart,
+  // only a segment with deleted records is aged by its first timestamp.
+  const bool is_cut = info.bytes > 0 && info.base < state_.spec.start;
+  const protocol::WallTime since = active_since_.value_or(is_cut ? protocol::WallTime{info.first_timestamp} : now);
+  const std::int64_t active_ms = std::abs(now.milliseconds - std::max<std::int64_t>(since.milliseconds, 0));
   const std::int64_t age_max_ms = roll_after_ms(policy, *segments_->back());
   for (std::size_t count = 0; count < batches.size(); ++count) {
     const BatchSummary batch = *summarize_batch(batches[count]);
     if (info.bytes == 0) info.first_timestamp = batch.timestamp_max;
-    const std::int64_t age_ms = info.first_timestamp >= 0
-                                    ? std::max(batch.timestamp_max, info.first_timestamp) - info.first_timestamp
-                                    : now.milliseconds - active_since_.value_or(now).milliseconds;
-    const bool fits = info.bytes + batch.bytes <= policy.bytes && age_ms <= age_max_ms &&
+    const std::int64_t span_ms =
+        info.first_timestamp >= 0 ? std::max(batch.timestamp_max, info.first_timestamp) - info.first_timestamp : 0;
+    const bool fits = info.bytes + batch.bytes <= policy.bytes && std::max(span_ms, active_ms) <= age_max_ms &&
                       batch.last().value - info.base.value <= kSegmentSpanMax;
     if (info.bytes > 0 && !fits) return count;
     info.bytes += batch.bytes;

@@ -80,7 +80,7 @@ class PartitionLog {
   // The writer's.
   SegmentList dropped_;
   bool must_roll_ = false;
-  std::optional<protocol::WallTime> active_since_;  // for rolling by time when batches have no timestamps
+  std::optional<protocol::WallTime> active_since_;  // for rolling by the clock
 };
 
 }  // namespace braid::storage

@@ -49,7 +49,7 @@ struct Rig {
   Result<void> append(std::int32_t queue = 0, std::int64_t timestamp = 0) const {
     const Bytes bytes = make_batch({.count = 2, .body_bytes = 939, .timestamp_max = timestamp});
     TRY(Reservation reservation, store->reserve(store->entry_bytes(bytes.size()), Purpose::kProduce));
-    store->append(id(queue), {bytes, LeaderEpoch{0}, {}, durability, {}, policy}, reservation);
+    store->append(id(queue), {bytes, LeaderEpoch{0}, {}, durability, wall, policy}, reservation);
     return protocol::ok();
   }
   void fill(int batches) {
@@ -80,6 +80,7 @@ struct Rig {
   SegmentPolicy policy{.bytes = 3000, .roll_ms = 100, .index_interval_bytes = 500};
   Durability durability = Durability::kSynced;
   protocol::Instant now{};
+  protocol::WallTime wall{};
   std::unique_ptr<PartitionStore> store;
 };
 
@@ -124,6 +125,26 @@ TEST_F(PartitionStoreTest, RollsBySizeByTimeAndByIndexSize) {
   policy.index_bytes = 8;
   fill(1);
   EXPECT_EQ(bases(), (Numbers{0, 6, 10, 14}));
+}
+
+// Erasure cannot remove a segment that is still being appended to.
+TEST_F(PartitionStoreTest, RollsByTheClockIfTimestampsDoNotAdvance) {
+  policy.bytes = 1 << 20;
+  for (const std::int64_t wall_ms : {1000, 1100, 1101, 1102, 500}) {
+    wall.milliseconds = wall_ms;
+    fill(1);
+  }
+  EXPECT_EQ(bases(), (Numbers{0, 4, 8}));
+}
+
+TEST_F(PartitionStoreTest, ARestartDoesNotPostponeTheRollOfASegmentWithDeletedRecords) {
+  fill(2);
+  ASSERT_TRUE(store->trim(id(), Offset{2}).has_value());
+  expect_ok(work());
+  expect_ok(lose_power());
+  wall.milliseconds = 101;
+  fill(1);
+  EXPECT_EQ(bases(), (Numbers{0, 4}));
 }
 
 TEST_F(PartitionStoreTest, AGroupCostsOneWriteAndOneParallelFsyncPerPartition) {
