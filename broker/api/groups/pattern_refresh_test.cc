@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "broker/metadata/security_image.h"
+#include "broker/testing/group_node.h"
 #include "broker/testing/narrow_store.h"
-#include "broker/testing/test_groups.h"
 #include "protocol/messages/68_consumer_group_heartbeat.h"
 
 namespace braid::broker::pattern_refresh_test {
