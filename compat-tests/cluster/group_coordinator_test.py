@@ -61,7 +61,8 @@ class GroupCoordinator(unittest.TestCase):
             member_id, generation, _ = client.join("classic", "", LONG_MS, LONG_MS)
             client.sync("classic", generation, member_id, {member_id: b"all"})
             client.commit("quiet", "t", {0: 7})
-        self.assertIn('"committed_offset":7', self.others(first)[0].http_get("/api/v1/offsets?group=quiet"))
+        # The new topic's leader may not serve its end offset yet.
+        wait_until(lambda: '"committed_offset":7' in self.others(first)[0].http_get("/api/v1/offsets?group=quiet"), "the offset on another broker")
         first.kill()
 
         second = self.coordinator()
