@@ -174,7 +174,15 @@ void FaultyVolumes::cut_power() {
 }
 
 void FaultyVolumes::restart(storage::CutVariant variant) {
-  for (const auto& [path, each] : mounted_) each->files->restart({variant, random_.next()});
+  for (const auto& [path, each] : mounted_) {
+    storage::MemoryFileSystem& files = *each->files;
+    files.restart({variant, random_.next()});
+    // Unlike a real one, this file system reuses the blocks of a deletion that is not durable. If that file returns,
+    // the volume grows, so that it is full but does not hold more than its size.
+    const std::uint64_t total_bytes = files.space()->total_bytes;
+    files.set_capacity(2 * total_bytes);
+    files.set_capacity(std::max(total_bytes, 2 * total_bytes - files.space()->available_bytes));
+  }
 }
 
 Result<FaultyDisk*> FaultyVolumes::reach(const std::string& path) {
