@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs every test once, except those whose pass is still valid. Each part that ends replaces its row in docs/internals/test_results.md.
+"""Runs every test once, except those whose pass is still valid. Each part that ends replaces its row in compat-tests/runs/results.tsv.
 
 In the rotation, BRAID_FUZZ_SECONDS is the time for each fuzz target (600), BRAID_FULL_SEEDS are the seeds of the conformance runs (five new ones), and
 BRAID_FULL_MIXES is the number of random request sequences that go to Apache Kafka and Braid (300).
@@ -17,13 +17,13 @@ from collections.abc import Mapping, Sequence
 import builds
 import fuzz
 import registered
-import results_page
+import results_file
 from harness.revision import program_revision
 from jobs import Job
 from outcomes import Outcome, close, say, total
 from parts import FULL, FUZZ_SECONDS, ROTATION, Part
 from pool import interruptible
-from results_page import Row
+from results_file import Row
 from runner import Runner
 
 
@@ -48,7 +48,7 @@ def estimated_jobs(part: Part, row: Row | None) -> list[Job]:
 
 def run_parts(parts: Sequence[Part], runner: Runner, commit: str) -> list[Outcome]:
     """Returns the failures outside jobs. Consecutive parts of one preset run concurrently."""
-    page, failures = results_page.PAGE, {}
+    path, failures = results_file.PATH, {}
     unfinished: dict[str, list[Job]] = {}
 
     def record_finished_parts() -> None:
@@ -58,7 +58,7 @@ def run_parts(parts: Sequence[Part], runner: Runner, commit: str) -> list[Outcom
                 if not jobs:
                     failures[title] = Outcome(title, failed=1, detail="this part selects no test")
                 outcomes = [outcome for job in jobs for outcome in runner.results[job.name]] or [failures[title]]
-                page.write_text(results_page.with_row(page.read_text(), total(title, outcomes), commit))
+                path.write_text(results_file.with_row(path.read_text(), total(title, outcomes), commit))
 
     for preset, group in itertools.groupby(parts, key=lambda part: part.preset):
         if time.monotonic() >= runner.deadline:
@@ -66,7 +66,7 @@ def run_parts(parts: Sequence[Part], runner: Runner, commit: str) -> list[Outcom
         if failure := builds.build(preset):
             failures[preset] = failure
             continue
-        rows = results_page.rows_of(page.read_text())
+        rows = results_file.rows_of(path.read_text())
         started = {part.title: estimated_jobs(part, rows.get(part.title)) for part in group}
         unfinished |= started
         runner.run([job for jobs in started.values() for job in jobs], record_finished_parts)
@@ -98,7 +98,7 @@ def parse(arguments: Sequence[str]) -> argparse.Namespace:
 
 
 def main(arguments: Sequence[str]) -> int:
-    options, rows = parse(arguments), results_page.rows_of(results_page.PAGE.read_text())
+    options, rows = parse(arguments), results_file.rows_of(results_file.PATH.read_text())
     if options.list:
         print_parts(rows, options.format == "json")
         return 0

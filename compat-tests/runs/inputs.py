@@ -17,7 +17,7 @@ PROGRAM = ("CMakeLists.txt", "CMakePresets.json", "cmake/", "protocol/", "storag
 TEST = re.compile(r"_(test|fuzz)\.\w+$")
 TEST_SUPPORT = re.compile(r"/(testing|mutants|fixtures)/|^docs/(internals/formats/|reference/topic_kinds)")  # with the pages that unit tests read
 READS_EVERYTHING = ("dev", "compat-tests/tidy", "compat-tests/installation", "compat-tests/runs")
-RESULTS_PAGE = "docs/internals/test_results.md"  # a run writes it
+RESULTS_FILE = "compat-tests/runs/results.tsv"  # a run writes it
 
 
 def imported_modules(tree: ast.AST) -> Iterator[str]:
@@ -41,7 +41,7 @@ class Inputs:
 
     def __init__(self, root: pathlib.Path) -> None:
         self.root, self.taken_ns = root, time.time_ns()
-        self.digests = {path: hashlib.sha256((root / path).read_bytes()).hexdigest() for path in map(str, files(root)) if path != RESULTS_PAGE}
+        self.digests = {path: hashlib.sha256((root / path).read_bytes()).hexdigest() for path in map(str, files(root)) if path != RESULTS_FILE}
         self.below: dict[str, set[str]] = {}
         for path in self.digests:
             for name in (path, *map(str, pathlib.PurePath(path).parents[:-1])):

@@ -2,7 +2,7 @@
 
 import sys
 
-import results_page
+import results_file
 from builds import CORES, ROOT
 from jobs import Job
 from tidy.source_tree import files
@@ -18,14 +18,14 @@ def linter(name: str) -> Job:
     return Job(f"lint.{name}", [sys.executable, "-B", str(ROOT / "compat-tests/tidy/linters.py"), name])
 
 
-def last_clean_commit(page: str) -> str | None:
-    """Where clang-tidy last passed. The results page is tracked, so a new checkout knows this too."""
-    rows = [row for row in results_page.rows_of(page).values() if row.step in (CHANGES_ROW, ALL_ROW)]
+def last_clean_commit(results: str) -> str | None:
+    """Where clang-tidy last passed. The results file is tracked, so a new checkout knows this too."""
+    rows = [row for row in results_file.rows_of(results).values() if row.step in (CHANGES_ROW, ALL_ROW)]
     return next((row.commit for row in reversed(rows) if row.result.lstrip("0123456789 ") == "passed" and not row.commit.endswith("+")), None)
 
 
 def clang_on_changes() -> Job:
-    commit = last_clean_commit(results_page.PAGE.read_text())
+    commit = last_clean_commit(results_file.PATH.read_text())
     return Job("lint.clang", [*CLANG_LINT, "--jobs", str(CORES), "--quick", *(["--since", commit] if commit else [])], expected_seconds=300)
 
 

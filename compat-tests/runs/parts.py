@@ -1,4 +1,4 @@
-"""The parts of `./dev full` and of its rotation. A part is a list of jobs with one row on the results page."""
+"""The parts of `./dev full` and of its rotation. A part is a list of jobs with one row in results.tsv."""
 
 import dataclasses
 import os

@@ -8,7 +8,7 @@ import jobs
 import lint_jobs
 import outcomes
 import parts
-import results_page
+import results_file
 import summaries
 from outcomes import Outcome
 
@@ -83,30 +83,28 @@ class Counts(unittest.TestCase):
         self.assertEqual(summaries.coverage_by_folder("gcovr: no such file\n"), "gcovr: no such file")
 
 
-class ResultsPage(unittest.TestCase):
+class ResultsFile(unittest.TestCase):
     @staticmethod
-    def page(*rows):
-        return f"Text.\n{results_page.TABLE_HEAD}" + "".join(f"| {row} |\n" for row in rows) + "\n| other | table |\n"
+    def text(*rows):
+        return results_file.HEADER + "".join(row.replace(" | ", "\t") + "\n" for row in rows)
 
     def test_a_result_replaces_its_row_with_its_own_commit_and_moves_to_the_end(self):
-        page = self.page("a | passed | old | 1 | ", "b | passed | old | 2 | kept", "c | failed | old | 3 | ")
-        page = results_page.with_row(page, Outcome("a", 3, 1, 0, 7, "x|y; seed 12"), "new")
-        page = results_page.with_row(page, Outcome("c", 0, 0, 1, 4, "OK"), "newer")
-        self.assertEqual(page, self.page("b | passed | old | 2 | kept", "a | 3 passed, 1 failed | new | 7 | x/y", "c | not run | newer | 4 | "))
+        text = self.text("a | passed | old | 1", "b | passed | old | 2 | kept", "c | failed | old | 3")
+        text = results_file.with_row(text, Outcome("a", 3, 1, 0, 7, "x\ty\nz; seed 12"), "new")
+        text = results_file.with_row(text, Outcome("c", 0, 0, 1, 4, "OK"), "newer")
+        self.assertEqual(text, self.text("b | passed | old | 2 | kept", "a | 3 passed, 1 failed | new | 7 | x y z", "c | not run | newer | 4"))
 
     def test_repeated_counts_are_added(self):
-        self.assertEqual(results_page.counts("OK; 5 kills; 2 moves; sync: 3 faults; 6 kills; 1 cut, 2 writes; 3 cuts, 2 writes"),
+        self.assertEqual(results_file.counts("OK; 5 kills; 2 moves; sync: 3 faults; 6 kills; 1 cut, 2 writes; 3 cuts, 2 writes"),
                          "11 kills; 2 moves; sync: 3 faults; 1 cut, 2 writes; 3 cuts, 2 writes")
 
-    def test_the_published_page_is_read_whole_and_each_row_has_a_part(self):
-        page = results_page.PAGE.read_text()
-        changed = results_page.with_row(page, Outcome("new", 1, seconds=1), "abc")
-        self.assertIn("| new | passed | abc | 1 |  |\n\n", changed)
-        self.assertEqual(changed.replace("| new | passed | abc | 1 |  |\n", ""), page)
-        self.assertEqual(set(results_page.rows_of(page)) - {part.title for part in (parts.FULL | parts.ROTATION).values()}, set())
+    def test_the_tracked_file_is_read_whole_and_each_row_has_a_part(self):
+        text = results_file.PATH.read_text()
+        self.assertEqual(results_file.with_row(text, Outcome("new", 1, seconds=1), "abc"), text + "new\tpassed\tabc\t1\n")
+        self.assertEqual(set(results_file.rows_of(text)) - {part.title for part in (parts.FULL | parts.ROTATION).values()}, set())
 
     def test_clang_tidy_starts_from_its_last_complete_pass_on_committed_code(self):
         for latest, expected in (("passed | new", "new"), ("failed | new", "old"), ("not run | new", "old"), ("passed | new+", "old")):
-            page = self.page(f"{lint_jobs.ALL_ROW} | 51 passed | old | 1 | ", f"{lint_jobs.CHANGES_ROW} | {latest} | 1 | ", "a | passed | other | 1 | ")
-            self.assertEqual(lint_jobs.last_clean_commit(page), expected, latest)
-        self.assertIsNone(lint_jobs.last_clean_commit(self.page(f"{lint_jobs.ALL_ROW} | 50 passed, 1 failed | old | 1 | ")))
+            text = self.text(f"{lint_jobs.ALL_ROW} | 51 passed | old | 1", f"{lint_jobs.CHANGES_ROW} | {latest} | 1", "a | passed | other | 1")
+            self.assertEqual(lint_jobs.last_clean_commit(text), expected, latest)
+        self.assertIsNone(lint_jobs.last_clean_commit(self.text(f"{lint_jobs.ALL_ROW} | 50 passed, 1 failed | old | 1")))

@@ -17,7 +17,7 @@ import inputs
 import parts
 import pool
 import registered
-import results_page
+import results_file
 import test
 from harness.broker import PROGRAM, SANITIZED
 from jobs import Job
@@ -95,7 +95,7 @@ class Passes(InATemporaryTree):
                            ["storage/a_test.cc", "compat-tests/a/a.py", "docs/other.md"])
 
     def test_a_check_of_the_whole_tree_runs_again_after_any_change_but_a_new_result(self):
-        self.check_changes(Job("a", ["true", str(self.root / "compat-tests/tidy/links.py")]), ["docs/a.md", "broker/a_test.cc"], [inputs.RESULTS_PAGE])
+        self.check_changes(Job("a", ["true", str(self.root / "compat-tests/tidy/links.py")]), ["docs/a.md", "broker/a_test.cc"], [inputs.RESULTS_FILE])
 
     def test_failures_skips_and_runs_with_new_seeds_are_never_reused(self):
         for job in (shell("failed", "exit 1"), shell("skipped", "exit 77"), shell("seeded", repeats=True)):
@@ -132,11 +132,11 @@ class Commands(InATemporaryTree):
     def setUp(self):
         super().setUp()
         rows = (("too long", 9999), ("old", 1), ("recent", 1))
-        self.append(inputs.RESULTS_PAGE, results_page.TABLE_HEAD + "".join(f"| {name} | passed | before | {seconds} |  |\n" for name, seconds in rows))
+        self.append(inputs.RESULTS_FILE, results_file.HEADER + "".join(f"{name}\tpassed\tbefore\t{seconds}\n" for name, seconds in rows))
         tests = [registered.Test(name, self.job(name).command, {"WORKING_DIRECTORY": "/", "LABELS": labels})
                  for name, labels in (("a.short", []), ("a.slow", ["full"]))]
         self.build = self.enterContext(mock.patch.object(builds, "build", return_value=None))
-        for patch in (mock.patch.object(results_page, "PAGE", self.root / inputs.RESULTS_PAGE), mock.patch.object(pool, "JOBS_MAX", 1),
+        for patch in (mock.patch.object(results_file, "PATH", self.root / inputs.RESULTS_FILE), mock.patch.object(pool, "JOBS_MAX", 1),
                       mock.patch.object(full, "program_revision", lambda: "now"), mock.patch.object(registered, "tests_of", lambda _: tests),
                       mock.patch.multiple(test.lint_jobs, linter=self.job, clang_on_changes=lambda: self.job("clang")),
                       *(mock.patch.object(module, "Runner", lambda reuse: Runner(reuse, root=self.root)) for module in (full, test, fuzz)),
@@ -163,7 +163,7 @@ class Commands(InATemporaryTree):
         self.assertCountEqual(self.started(test.main), ["a.short", "clang", "ruff", "mypy", "eslint", "tsc"])
         self.assertCountEqual(self.started(full.main), ["a.slow", "kills"])
         self.assertEqual(self.started(full.main) + self.started(test.main), [])
-        self.assertEqual(results_page.rows_of(results_page.PAGE.read_text())["all"][1:3], ("2 passed", "now"))
+        self.assertEqual(results_file.rows_of(results_file.PATH.read_text())["all"][1:3], ("2 passed", "now"))
 
     def test_a_name_finds_a_test_of_any_level_and_always_runs_it(self):
         for main, word, expected in ((test.main, "slow$", "a.slow"), (full.main, "slow", "a.slow"), (full.main, "kill", "kills"),

@@ -1,4 +1,4 @@
-"""Functions that reduce a test's output to one line for the results page."""
+"""Functions that reduce a test's output to one line for results.tsv."""
 
 import re
 
