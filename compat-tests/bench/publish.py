@@ -45,7 +45,7 @@ SECTIONS: Mapping[str, Sequence[str]] = {
     "simulation": ["simulation"],
     "cluster-events": ["cluster events --volume cloud --warm-up 20"],
     "site": [f"{SITE_CLIENTS},single,pipelined,reused --brokers 1", "site --cases neighbour,partitions --brokers 1 --latencies 0.7 --no-kafka",
-             f"{SITE_CLIENTS} --brokers 3"],
+             f"{SITE_CLIENTS} --brokers 3 --no-kafka"],  # three Kafka nodes cannot keep up on two cores, so their figures would show a backlog
 }
 WITHOUT_SINGLE_KAFKA = ("cores", "startup", "tags", "schedule", "tiering", "clusters", "simulation", "cluster-events", "site")
 
