@@ -10,8 +10,18 @@ import json
 import pathlib
 import sys
 
-from chart import Json, chart_svg, disk_text, number_text
-from tables import COSTS, HEADLINE_ROUNDS_MIN, SITE_DETAILS, at_fewest_partitions, headline_titles, result_titles, table
+from chart import BROKER_TITLES, Json, chart_svg, disk_text, number_text
+from tables import (
+    COSTS,
+    HEADLINE_ROUNDS_MIN,
+    SITE_DETAILS,
+    at_fewest_partitions,
+    headline_titles,
+    result_titles,
+    saturating_brokers,
+    table,
+    with_saturation_marks,
+)
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PAGE = "docs/operations/performance.md"
@@ -65,6 +75,11 @@ def caption(runs: list[Json]) -> str:
     return " ".join([*sentences, *reservations(runs)])
 
 
+def saturation_notes(run: Json) -> list[str]:
+    return [f"In the column \"{BROKER_TITLES[broker]}\", the latency comes from a saturated disk: the writes alone cause {number_text(rate)} disk operations "
+            "per second, so they queue at the IOPS limit." for broker, rate in saturating_brokers(run).items()]
+
+
 def replace_generated(page: pathlib.Path, markers: tuple[str, str], paragraphs: list[str]) -> None:
     begin, end = markers
     before, _, rest = page.read_text(encoding="utf-8").partition(begin)
@@ -82,7 +97,8 @@ def publish_headlines(run: Json, root: pathlib.Path) -> None:
     origin = (f"One run of {versions(run)}, on {run['machine']['cores']} cores and **{disk_text(run)}**, with {site['records_per_second']:,.0f} records "
               f"per second to {site['partitions']:,} partitions. The rows are all the latencies and read rates that it measured in at least "
               f"{HEADLINE_ROUNDS_MIN} rounds, whoever wins. A cell has their median and range.")
-    replace_generated(root / "README.md", SITE_MARKERS, [table([run], titles, with_partitions=False), " ".join([origin, *reservations([run])])])
+    replace_generated(root / "README.md", SITE_MARKERS, [table([with_saturation_marks(run)], titles, with_partitions=False),
+                                                         " ".join([origin, *saturation_notes(run), *reservations([run])])])
     print("compare: updated README.md", file=sys.stderr)
 
 

@@ -3,16 +3,18 @@
 import copy
 import json
 import os
+import pathlib
 import re
 import shutil
 import subprocess
 import sys
+import tempfile
 import unittest
 from xml.etree import ElementTree
 
-from chart import number_text
+from chart import Json, number_text
 from compare_test import DESIGNS, CompareTest
-from publish import CHART, LOCAL_MARKERS, PAGE, ROOT, SITE_MARKERS, publish
+from publish import CHART, LOCAL_MARKERS, PAGE, ROOT, SITE_MARKERS, publish, publish_headlines
 from tables import HEADLINES, cell_text
 
 HEAD = "| partitions | measure | shared log | log per partition | hybrid |\n"
@@ -106,6 +108,36 @@ class Publishing(CompareTest):
             shutil.copy(ROOT / PAGE, self.directory / PAGE)
             status, made = self.dev_compare("--publish", *arguments)
             self.assertEqual((status, len(made), self.generated(PAGE, LOCAL_MARKERS)), (0, calls, page))
+
+
+class Saturation(unittest.TestCase):
+    def readme(self, disk_model: str, writes: float, reads: float) -> str:
+        """The README of a run in which the log per partition causes these disk operations per second, and the hybrid few."""
+        def metric(name: str, unit: str, partition: float, hybrid: float) -> Json:
+            cells = {broker: {"median": value, "min": value, "max": value, "samples": [value] * 3}
+                     for broker, value in (("partition", partition), ("commitlog", hybrid))}
+            return {"id": name, "title": name, "case": "site", "unit": unit, "rows": [{"partitions": 120, "cells": cells}]}
+
+        run = {"disk_model": disk_model, "brokers": [{"version": "Braid"}], "machine": {"cores": 2}, "jvm_warm_ups": [],
+               "sites": [{"partitions": 120, "records_per_second": 8000}],
+               "metrics": [metric("site_p50", "ms", 200, 4), metric("site_p99", "ms", 240, 8), metric("cold_topic_rate", "MiB/s", 86, 110),
+                           metric("site_disk_writes", "writes/s", writes, 1600), metric("site_disk_reads", "reads/s", reads, 0)]}
+        root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-")))
+        (root / "README.md").write_text("".join(SITE_MARKERS))
+        publish_headlines(run, root)
+        return (root / "README.md").read_text()
+
+    def test_the_readme_marks_only_the_write_latency_of_a_broker_at_the_iops_limit(self) -> None:
+        text = self.readme("3,000 IOPS, 125 MiB/s, 0.7 ms", writes=3100, reads=0)
+        for cells in ("| 200, *saturated disk* | 4 |", "| 240, *saturated disk* | 8 |", "| 86 | 110 |"):
+            self.assertIn(cells, text)
+        self.assertEqual(re.findall(r'column "(.*?)".*? (\S+) disk operations', text), [("log per partition", "3,100")])
+
+    def test_a_disk_is_saturated_only_if_reads_and_writes_reach_a_known_limit(self) -> None:
+        for model, writes, reads, is_saturated in (("3,000 IOPS", 2800, 0, False), ("3,000 IOPS", 2800, 100, True),
+                                                   ("13,000 IOPS", 3100, 0, False), ("a slow disk", 3100, 0, False)):
+            with self.subTest(model=model, writes=writes, reads=reads):
+                self.assertEqual("saturated" in self.readme(model, writes, reads), is_saturated)
 
 
 class Figures(unittest.TestCase):

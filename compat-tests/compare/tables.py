@@ -1,9 +1,15 @@
 """The published tables. Each cell has the median of the rounds and their range, with two significant digits."""
 
+import copy
+import re
+
 from chart import BROKER_TITLES, Json, number_text
 
 HEADLINE_ROUNDS_MIN = 3
 SPEED_UNITS = ("ms", "MiB/s")
+# A disk counts as saturated from this share of its IOPS on, which allows for the error of counting over a short phase.
+SATURATED_SHARE_MIN = 0.95
+SATURATED_MARK = "saturated disk"
 
 # By metric id.
 HEADLINES = {"site_p50": "**write latency**, p50", "site_p99": "**write latency**, p99",
@@ -51,6 +57,25 @@ def at_fewest_partitions(results: Json) -> Json:
     return results | {"sites": [site for site in results["sites"] if site["partitions"] == partitions],
                       "metrics": [each | {"rows": rows} for each in results["metrics"]
                                   if (rows := [row for row in each["rows"] if row["partitions"] == partitions])]}
+
+
+def saturating_brokers(results: Json) -> dict[str, float]:
+    """The disk operations per second of each broker whose steady writes use up the modelled disk's IOPS. The run must have one partition count."""
+    iops = re.search(r"(\d[\d,]*) IOPS", results["disk_model"])
+    if not iops:
+        return {}
+    rows = [row for each in results["metrics"] if each["id"] in ("site_disk_writes", "site_disk_reads") for row in each["rows"]]
+    operations = {broker: sum(row["cells"].get(broker, {}).get("median", 0) for row in rows) for broker in BROKER_TITLES}
+    return {broker: rate for broker, rate in operations.items() if rate >= SATURATED_SHARE_MIN * int(iops[1].replace(",", ""))}
+
+
+def with_saturation_marks(results: Json) -> Json:
+    """A copy of the run in which the steady write latencies of the saturating brokers are marked, unless they have a mark already."""
+    marked, brokers = copy.deepcopy(results), saturating_brokers(results)
+    for row in (row for each in marked["metrics"] if each["id"] in ("site_p50", "site_p99") for row in each["rows"]):
+        for broker in brokers.keys() & row["cells"].keys():
+            row["cells"][broker].setdefault("mark", SATURATED_MARK)
+    return marked
 
 
 def table(runs: list[Json], titles: dict[str, str], with_kafka: bool = True, with_partitions: bool = True) -> str:
