@@ -147,7 +147,7 @@ def check_alarm_is_reported(cluster: NetworkedBraid, victim: int) -> None:
 
 
 FAILURES = {
-    "quorum-cut": Failure("A broker is cut off from etcd, or from Kafka's controllers", lambda cluster, victim: cluster.cut_from_quorum(victim),
+    "quorum-cut": Failure("A broker is cut off from etcd", lambda cluster, victim: cluster.cut_from_quorum(victim),
                           check=check_clients_have_left, repair=await_return),
     "peers-cut": Failure("A broker is cut off from the other brokers", lambda cluster, victim: cluster.cut_from_peers(victim, others(victim)),
                          check=check_unready, repair=await_return, resumes_together=True),

@@ -53,9 +53,10 @@ def cells(system: str, name: str) -> list[str]:
 
 
 def current_text() -> str:
-    """The page, with the table of the recorded results."""
-    head = ["failure", *(f"{system}: {operation}" for system in SYSTEMS.values() for operation in OPERATIONS)]
-    rows = [head, ["---"] * len(head), *([failure.title, *cells("braid", name), *cells("kafka", name)] for name, failure in FAILURES.items())]
+    """The page, with the table of the recorded results. A system without any has no columns."""
+    shown = [system for system in SYSTEMS if recorded(system)]
+    head = ["failure", *(f"{SYSTEMS[system]}: {operation}" for system in shown for operation in OPERATIONS)]
+    rows = [head, ["---"] * len(head), *([failure.title, *(cell for system in shown for cell in cells(system, name))] for name, failure in FAILURES.items())]
     table = "".join(f"| {' | '.join(row)} |\n" for row in rows)
     conditions = "".join(f"- {text}\n" for text in dict.fromkeys(each["conditions"] for system in SYSTEMS for each in recorded(system).values()))
     before, _, rest = PAGE.read_text(encoding="utf-8").partition(BEGIN)
