@@ -92,8 +92,12 @@ std::vector<std::string_view> Monitoring::unready_reasons() const {
 }
 
 bool Monitoring::is_disk_full() const {
-  const DiskState state = of_.parts.directories.disk_state();
-  return state == DiskState::kFull || state == DiskState::kUnwritable;
+  const DirectorySet& directories = of_.parts.directories;
+  const DiskState state = directories.disk_state();
+  if (state == DiskState::kFull || state == DiskState::kUnwritable) return true;
+  // A cluster moves the leaders out of a full directory. On a single broker, its partitions refuse writes.
+  const auto is_full = [](const Directory& directory) { return directory.is_in_state(DiskState::kFull); };
+  return of_.cluster == nullptr && std::ranges::any_of(directories.all(), is_full);
 }
 
 std::vector<std::string> Monitoring::listener_addresses() const { return bound_addresses_; }

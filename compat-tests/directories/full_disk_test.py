@@ -8,15 +8,16 @@ import unittest
 
 import two_directories
 from harness import log_dirs
-from harness.broker import eventually
+from harness.broker import eventually, run
 from harness.cluster import Cluster
 from harness.cluster_admin import BROKER, TOPIC, Admin
 from harness.cluster_calls import append, await_isr, create, first_partition
 from harness.disks import MIB, STORAGE_ERROR, fill, small_disk
 from harness.faults import Faults
-from harness.http_pages import scrape
+from harness.http_pages import get, http_port, scrape
 from harness.partition_calls import delete_records, list_offset, produce
 from harness.records_on_the_wire import record_batch
+from harness.server_process import HOST
 from harness.tiered_topics import tiering_settings
 
 QUICK = {"log.initial.task.delay.ms": 0, "log.retention.check.interval.ms": 50, "log.cleaner.backoff.ms": 50}
@@ -125,6 +126,12 @@ class FilledByRecords(SmallDisk):
         self.fill_with_five_topics(32, {"commitlog.file.bytes": 2 * MIB})
         log_dirs.move(self.port, ("t0", 0), self.second)
         self.expect_space("t1")
+
+    def test_health_names_the_full_disk_although_another_directory_has_space(self):
+        self.fill_with_five_topics(32, {})
+        health = run("health", "--address", f"{HOST}:{http_port(self.broker)}")
+        self.assertEqual((health.returncode, health.stdout), (10, "not ready: the disk is full\n"))
+        self.assertEqual(get(self.broker, "/readyz")[0], 200)
 
     def test_the_operator_is_told_how_much_more_must_go(self):
         self.fill_with_five_topics(32, {"commitlog.file.bytes": 512 * MIB})  # the default size would follow the volume
