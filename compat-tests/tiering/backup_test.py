@@ -198,6 +198,8 @@ class Backups(unittest.TestCase):
             refusal = run("remote", "adopt", "-b", f"{HOST}:{broker.port}")
             self.assertEqual(refusal.returncode, 1)
             self.assertIn("the upload of offsets 2 to 2 is missing", refusal.stdout)
+            self.assertIn("later uploads of every partition", refusal.stdout)
+            self.assertNotIn("--discard conflicting", refusal.stdout + refusal.stderr, "it would be refused too")
             self.run_suggestion(other.port, refusal, "to save the conflicting records")
             delete_records(other.port, "t", 3)  # consumers stop at the gap
             self.assertEqual(read(other.port, "t"), "c")

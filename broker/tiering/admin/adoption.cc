@@ -267,10 +267,13 @@ class Adoption {
       problems.push_back(
           fmt::format("`{}` on a new broker saves only the newest uploads, which may be this cluster's own",
                       restore_command(outranked)));
+    const bool can_discard_conflicts =
+        job_.request.discard == RemoteRequest::Discard::kNothing &&
+        std::ranges::none_of(steps_, [](const AdoptionStep& step) { return step.uploads.lacks_later_object; });
     problems.emplace_back(
-        job_.request.discard == RemoteRequest::Discard::kNothing
+        can_discard_conflicts
             ? "then repeat this command. With `--discard conflicting`, it deletes what still conflicts"
-            : "this `--discard` cannot resolve these conflicts; the reason of each says how to continue");
+            : "the reason of each conflict says how to continue");
   }
 
   /// Each refuses the adoption, unless the request discards.

@@ -199,7 +199,8 @@ ObjectResult<std::string> check_later_objects(const RemoteJob& job, const Metada
     if (read.has_value()) continue;
     if (!is_object_loss(read.error())) return read.error();
     return fmt::format(
-        "the upload of offsets {} to {} is missing or damaged: {}. To continue, put it back, or use `--discard all`",
+        "the upload of offsets {} to {} is missing or damaged: {}. To continue, put it back, or use `--discard all`, "
+        "which deletes the later uploads of every partition",
         object.begin.value, object.end.value - 1, read.error().message);
   }
   return std::string();
