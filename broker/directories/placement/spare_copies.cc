@@ -122,6 +122,8 @@ Result<void> SpareCopies::settle(const LogDirectory& directory, storage::Partiti
   SpareFacts facts = facts_of(place.first, topic, directory);
   facts.spare = CopyExtent::of(view);
   facts.state = spare.state;
+  // Metadata that has known the partition earlier in this run has since deleted it.
+  if (!is_new && spare.fate != SpareFate::kKeepUnknown) facts.metadata_is_current = true;
   const SpareFate before = std::exchange(spare.fate, judge_spare(facts));
   switch (spare.fate) {
     case SpareFate::kKeepUnknown:

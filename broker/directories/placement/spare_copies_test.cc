@@ -89,6 +89,21 @@ class DivergedCopies : public testing::Test {
     node->run_until([&] { return done() || node->node().clock.now() > deadline; });
     ASSERT_TRUE(done());
   }
+  /// Returns a count of the removals of partial files. Each failed attempt to save records begins and ends with one.
+  std::shared_ptr<std::atomic<int>> fill_second_disk() {
+    storage::MemoryFileSystem& disk = volumes.shard("/b");
+    const storage::DiskSpace space = *disk.space();
+    const std::uint64_t used_bytes = space.total_bytes - space.available_bytes;
+    // The store replaces its preallocated files at startup. Even without them, less is free than side files leave free.
+    const std::uint64_t ballast_bytes = (kSideFileHeadroomDivisor + 2) * used_bytes;
+    EXPECT_TRUE((*disk.open("ballast", {.mode = storage::OpenMode::kCreate}))->allocate(0, ballast_bytes).has_value());
+    disk.set_capacity(ballast_bytes + used_bytes + used_bytes / 40);
+    auto removals = std::make_shared<std::atomic<int>>(0);
+    disk.observe([removals](const storage::MemoryCall& call) {
+      if (call.path.ends_with(".part")) ++*removals;
+    });
+    return removals;
+  }
   std::vector<std::string> saved_files() {
     std::vector<std::string> contents;
     add_contents(volumes.shard("/b"), "discarded", contents);
@@ -109,17 +124,8 @@ class DivergedCopies : public testing::Test {
 };
 
 TEST_F(DivergedCopies, AFullDiskKeepsTheCopyAndHoldsBackAMoveUntilTheRecordsAreSaved) {
-  storage::MemoryFileSystem& disk = volumes.shard("/b");
-  const storage::DiskSpace space = *disk.space();
-  const std::uint64_t used_bytes = space.total_bytes - space.available_bytes;
-  // The store replaces its preallocated files at startup. Even without them, less is free than side files leave free.
-  const std::uint64_t ballast_bytes = (kSideFileHeadroomDivisor + 2) * used_bytes;
-  ASSERT_TRUE((*disk.open("ballast", {.mode = storage::OpenMode::kCreate}))->allocate(0, ballast_bytes).has_value());
-  disk.set_capacity(ballast_bytes + used_bytes + used_bytes / 40);
-  const auto removals = std::make_shared<std::atomic<int>>(0);  // each failed attempt begins and ends with one
-  disk.observe([removals](const storage::MemoryCall& call) {
-    if (call.path.ends_with(".part")) ++*removals;
-  });
+  const std::uint64_t capacity_bytes = volumes.shard("/b").space()->total_bytes;
+  const auto removals = fill_second_disk();
   start("/backup,/b");
   node->node().placement.move(partition(), second());
   await([&] { return *removals >= 4; });
@@ -128,9 +134,18 @@ TEST_F(DivergedCopies, AFullDiskKeepsTheCopyAndHoldsBackAMoveUntilTheRecordsAreS
   EXPECT_EQ(second().log().view(*find_stored(second(), topic, 0)).end.value, 3);
   EXPECT_TRUE(saved_files().empty());
 
-  disk.set_capacity(space.total_bytes);
+  volumes.shard("/b").set_capacity(capacity_bytes);
   await([&] { return &partition().store() == &second(); });
   expect_only_the_moved_records_saved();
+}
+
+TEST_F(DivergedCopies, DeletingTheTopicDeletesACopyThatAFullDiskCouldNotSave) {
+  const auto removals = fill_second_disk();
+  start("/backup,/b");
+  await([&] { return *removals >= 2; });
+  ASSERT_EQ(delete_topic(*node, "t"), protocol::ErrorCode::kNone);
+  await([&] { return !find_stored(second(), topic, 0); });
+  EXPECT_EQ(node->node().placement.spare_copies().set_aside_bytes(second()), 0);
 }
 
 TEST_F(DivergedCopies, APowerLossAsTheCopyIsDeletedNeitherLosesNorRepeatsTheFile) {
