@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -15,6 +16,7 @@
 #include "broker/directories/testing/site_load.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/replication/service/side_files.h"
+#include "storage/cleaner/limits.h"
 #include "storage/commitlog/format/log_geometry.h"
 
 namespace braid::broker {
@@ -43,8 +45,13 @@ class CleaningAudit {
     began_at_ = virtual_now();
   }
 
-  void wait_for(std::int64_t promised_ms) const {
-    pass_time(began_at_ + std::chrono::milliseconds(promised_ms) + kCleaningLeeway - virtual_now());
+  void wait_for_check() {
+    wait_until([&] { return began_at_; });
+  }
+
+  /// The copies that erasure needs are suspended while a disk refuses records, and shortly afterwards.
+  void wait_for_erasure(std::int64_t segment_ms) {
+    wait_until([&] { return std::max(began_at_ + std::chrono::milliseconds(segment_ms), erasure_resumes_at_); });
   }
 
   void check_retention() const {
@@ -92,6 +99,19 @@ class CleaningAudit {
   }
 
  private:
+  /// Waits until the leeway after that time has passed. A disk that stays full is audited all the same.
+  void wait_until(const std::function<protocol::Instant()>& promised_at) {
+    const auto refuses = [&](const std::string& path) {
+      return !store_at_path(site_, path).has_space_for(storage::Purpose::kProduce);
+    };
+    const auto has_passed = [&] {
+      if (std::ranges::any_of(site_.paths, refuses))
+        erasure_resumes_at_ = virtual_now() + std::chrono::milliseconds(storage::kReclaimingPauseMs);
+      return virtual_now() >= promised_at() + kCleaningLeeway;
+    };
+    static_cast<void>(poll_until(has_passed, kRecoveryPatience));
+  }
+
   /// Such a partition is set aside in place, and keeps its log files until the operator deletes it.
   bool keeps_unknown_partition(const std::string& directory) const {
     const storage::LogStore& log = store_at_path(site_, directory).log();
@@ -114,6 +134,7 @@ class CleaningAudit {
   std::map<NamedPartition, ServedPartition> served_;
   std::map<NamedPartition, std::int64_t> expired_until_ms_;  // long enough for a step of the log start to be due
   protocol::Instant began_at_;
+  protocol::Instant erasure_resumes_at_{};
 };
 
 /// Describes a directory whose log files and segments take more than its live records allow, if there is one.
@@ -147,15 +168,15 @@ void audit_cleaning(SimulatedSite& site) {
                                 [](const auto& each) { return each.second.is_move_target; });
   };
   if (!poll_until(has_no_moves, kRecoveryPatience)) return report_violation("every move ends", "");
-  const CleaningAudit audit(site);
+  CleaningAudit audit(site);
   std::optional<SiteLoad> load;
   if (site.random.chance(1, 2))
     load.emplace(site).add_producer(SimulatedProducer::Kind::kIdempotent, site.admin.partitions());
   count_event("audits of cleaning", load ? "under load" : "idle");
-  audit.wait_for(0);
+  audit.wait_for_check();
   audit.check_retention();
   for (const std::int64_t segment_ms : kSimulatedSegmentMs) {
-    audit.wait_for(segment_ms);
+    audit.wait_for_erasure(segment_ms);
     audit.check_erasure(segment_ms);
   }
   static_assert(kSimulatedSegmentMs.back() >= 2 * kSimulatedCompactionLagMs, "the lag, and the wait for a gap");
