@@ -272,9 +272,11 @@ Result<void> DirectoryPlacement::remove_unassigned(const Round& round) {
       const HostedStore& store = partition->store();
       TRY(const storage::LogPosition position, registry_.remove(*partition));
       note_position(store, position);
-    } else if (ledger_.find(key)) {
-      has_spare_copies_ = true;
     }
+    const auto has_copy = [&key](const HostedStore* store) {
+      return !store->failed() && find_stored(*store, key.first, key.second).has_value();
+    };
+    if (std::ranges::any_of(registry_.stores().all(), has_copy)) has_spare_copies_ = true;
     if (metadata_.clustered()) ledger_.erase(key);  // see forget_deleted() otherwise
     offline_.erase(key);
     uncreated_.erase(key);
