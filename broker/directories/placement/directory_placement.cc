@@ -273,10 +273,8 @@ Result<void> DirectoryPlacement::remove_unassigned(const Round& round) {
       TRY(const storage::LogPosition position, registry_.remove(*partition));
       note_position(store, position);
     }
-    const auto has_copy = [&key](const HostedStore* store) {
-      return !store->failed() && find_stored(*store, key.first, key.second).has_value();
-    };
-    if (std::ranges::any_of(registry_.stores().all(), has_copy)) has_spare_copies_ = true;
+    for (const HostedStore* const store : registry_.stores().all())
+      if (!store->failed() && find_stored(*store, key.first, key.second)) has_spare_copies_ = true;
     if (metadata_.clustered()) ledger_.erase(key);  // see forget_deleted() otherwise
     offline_.erase(key);
     uncreated_.erase(key);
