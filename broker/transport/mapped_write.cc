@@ -90,14 +90,19 @@ using SendLocks = boost::container::small_vector<std::shared_lock<std::shared_mu
 
 /// Keeps the pieces' files from being truncated in place during a send. False if a piece was revoked for that.
 bool lock_files(std::span<const ByteView> pieces, const storage::MappingSet& files, SendLocks& locks) {
+  // All threads lock in the order of the addresses, so that waiting truncations cannot close a cycle.
+  boost::container::small_vector<std::shared_mutex*, 4> mutexes;
   for (const ByteView piece : pieces) {
     const storage::MappedFile* const file = files.find(piece);
-    if (file == nullptr) continue;
-    if (std::ranges::none_of(locks, [&](const auto& lock) { return lock.mutex() == &file->send_mutex(); }))
-      locks.emplace_back(file->send_mutex());
-    if (file->position_of(piece) + piece.size() > file->valid_bytes()) return false;
+    if (file != nullptr && std::ranges::find(mutexes, &file->send_mutex()) == mutexes.end())
+      mutexes.push_back(&file->send_mutex());
   }
-  return true;
+  std::ranges::sort(mutexes);
+  for (std::shared_mutex* const mutex : mutexes) locks.emplace_back(*mutex);
+  return std::ranges::all_of(pieces, [&](ByteView piece) {
+    const storage::MappedFile* const file = files.find(piece);
+    return file == nullptr || file->position_of(piece) + piece.size() <= file->valid_bytes();
+  });
 }
 
 Result<std::size_t> write_gathered(int socket, std::span<const ByteView> pieces, bool has_more) {
