@@ -1,7 +1,7 @@
 cmake_minimum_required(VERSION 3.25)
 project(braid VERSION 0.5.0 LANGUAGES CXX)
 
-# One target per layer box: base <- wire <- records <- {messages, storage} <- broker <- tools. The include lines are checked by compat-tests/tidy.
+# One target per layer box: base <- wire <- records <- {messages, storage} <- broker <- tools. The include lines are checked by tools/dev/tidy.
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
@@ -66,5 +66,10 @@ add_subdirectory(tools)
 set(braid_pch braid_pch_standard)
 add_subdirectory(packaging)
 if(BRAID_TESTS)
+  find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
   add_subdirectory(compat-tests)
+  add_subdirectory(tools/dev)
+  # Every test is registered by now. See braid_list_test.
+  get_property(test_list GLOBAL PROPERTY braid_test_list)
+  file(GENERATE OUTPUT ${PROJECT_BINARY_DIR}/test_targets.tsv CONTENT "${test_list}")
 endif()

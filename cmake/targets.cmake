@@ -75,7 +75,7 @@ function(braid_test_objects name optimized)
   braid_speed_up(${name})
 endfunction()
 
-# braid_list_test(kind name field ...): adds a line to the list from which `./dev test --quick` learns what to build (compat-tests/runs/quick.py).
+# braid_list_test(kind name field ...): adds a line to the list from which `./dev test --quick` learns what to build (tools/dev/runs/quick.py).
 function(braid_list_test)
   list(JOIN ARGN "\t" line)
   set_property(GLOBAL APPEND_STRING PROPERTY braid_test_list "${line}\n")

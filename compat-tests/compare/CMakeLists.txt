@@ -2,7 +2,6 @@
 braid_python_test(compare.bench bench_test.py TIMEOUT 900)
 braid_python_test(compare.compare compare_test.py TIMEOUT 900)
 braid_python_test(compare.site site_test.py TIMEOUT 900)
-braid_python_test(compare.publish publish_test.py TIMEOUT 900)
 braid_python_test(compare.report report_test.py TIMEOUT 900 SYSTEM_PYTHON)
 braid_python_test(compare.like like_test.py TIMEOUT 900 SYSTEM_PYTHON)
 braid_python_test(compare.like_kafka like_kafka_test.py TIMEOUT 900 SYSTEM_PYTHON FULL)

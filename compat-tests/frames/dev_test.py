@@ -93,7 +93,7 @@ class Development(unittest.TestCase):
             (tools / name).chmod(0o755)
         ended = subprocess.run([pathlib.Path(__file__).resolve().parents[2] / "dev", "test", "--quick", "a|b"], capture_output=True, text=True, check=True,
                                env={"PATH": f"{tools}:/usr/bin:/bin"})
-        self.assertEqual(ended.stdout, "-B compat-tests/runs/test.py --quick a|b\n")
+        self.assertEqual(ended.stdout, "-B tools/dev/runs/test.py --quick a|b\n")
         self.assertEqual({"cmake", "mold", "git", "curl"} & set(ended.stderr.splitlines()[-1].split()), {"mold", "git"})
 
     def cmake_calls_of_dev(self, command):

@@ -26,7 +26,8 @@ function(braid_python_test name script)
     list(APPEND ARG_ENV BRAID_COVERAGE=1)
   endif()
   braid_script_test(${name} TIMEOUT ${ARG_TIMEOUT} NEEDS ${ARG_NEEDS}
-    COMMAND ${CMAKE_COMMAND} -E env PYTHONPATH=${PROJECT_SOURCE_DIR}/compat-tests BRAID_PROGRAM=$<TARGET_FILE:braid> BRAID_SANITIZED=${BRAID_SANITIZE}
+    COMMAND ${CMAKE_COMMAND} -E env PYTHONPATH=${PROJECT_SOURCE_DIR}/compat-tests:${PROJECT_SOURCE_DIR}/tools/dev
+      BRAID_PROGRAM=$<TARGET_FILE:braid> BRAID_SANITIZED=${BRAID_SANITIZE}
       BRAID_FAULTY_MACHINE=$<TARGET_FILE:faulty_machine> BRAID_CLIENTS_WORK=${PROJECT_BINARY_DIR}/clients ${ARG_ENV} ${python} -B ${run} ${ARG_ARGS})
   if(ARG_FULL)
     set_tests_properties(${name} PROPERTIES LABELS full)

@@ -30,7 +30,7 @@ FULL_ONLY = {ROOT / "compat-tests/installation" / name
                           "chart_test.py", "helm_chart.py", "kubernetes_guest.py", "docker_guest.py")}
 FULL_ONLY |= set(ROOT.glob("compat-tests/installation/arm64_*.py")) | {ROOT / "compat-tests/harness/host_network.py"}
 # Only `./dev coverage` runs this, after it has installed gcovr.
-COVERAGE_ONLY = ROOT / "compat-tests/tidy/coverage.py"
+COVERAGE_ONLY = ROOT / "tools/dev/tidy/coverage.py"
 DPKG_OPTIONS = "".join(f"path-exclude /usr/share/{folder}/*\n" for folder in ("doc", "man", "info", "locale"))
 
 

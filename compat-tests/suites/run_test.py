@@ -233,7 +233,7 @@ class Command(unittest.TestCase):
         self.assertEqual(list(printed["not_run"]), ["franz-go, 1 of its tests (a reason)"])
 
     def test_the_other_commands_of_dev_do_not_publish(self):
-        for path in (recorded.ROOT / "compat-tests/runs/parts.py", recorded.ROOT / "compat-tests/runs/test.py"):
+        for path in (recorded.ROOT / "tools/dev/runs/parts.py", recorded.ROOT / "tools/dev/runs/test.py"):
             self.assertNotRegex(path.read_text(), "--(publish|page)")
 
     def test_quick_shows_progress_and_names_its_revision(self):

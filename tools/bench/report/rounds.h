@@ -4,7 +4,7 @@
 
 #include "tools/bench/host/probe.h"
 
-/// Whether a round counts. `braid compare` and the runner in compat-tests/bench both decide it here.
+/// Whether a round counts. `braid compare` and the runner in tools/dev/bench both decide it here.
 namespace braid::bench {
 
 /// Where a case means its records to come from.

@@ -14,7 +14,7 @@ from source_tree import Finding, files, lines, report
 FILE_LINES_MAX = 500
 # The namespace of each folder; the first match decides. Clients have their own, because their names would collide with the broker's.
 NAMESPACES = {"protocol/": "protocol", "storage/": "storage", "broker/client/": "client", "broker/": "broker",
-              "tools/bench/codec/": "protocol", "tools/bench/storage/": "storage", "tools/bench/": "bench",
+              "tools/dev/": None, "tools/bench/codec/": "protocol", "tools/bench/storage/": "storage", "tools/bench/": "bench",
               "tools/rebalance/": "rebalance", "tools/cli/cluster/": "rebalance", "tools/": "broker"}
 SHAPELESS = re.compile(r"(^|[_/])(util|utils|common|manager|helper|helpers|misc|impl)(_|/|\.|$)", re.IGNORECASE)
 SHAPELESS_TYPE = re.compile(r"^\s*(?:class|struct)\s+\w*(Manager|Helper|Util|Utils|HandlerBase|Impl)\b")
@@ -123,7 +123,7 @@ def programs_run(root, path):
 def check(root):
     findings, types = [], {}
     sources = [path for path in files(root, ".h", ".cc", ".py", ".md", ".txt", ".cmake", ".java", ".sh", "dev", "run")
-               if not str(path).startswith("compat-tests/tidy/")]
+               if not str(path).startswith("tools/dev/tidy/")]
     for path in sources:
         numbered = lines(root, path)
         for rule in (size_and_name, header_guard, namespaces, line_rules, tests_assert):

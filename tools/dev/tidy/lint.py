@@ -25,7 +25,7 @@ from layers import INCLUDE
 from linters import exempt_files, python_tool
 from source_tree import files
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 CLANG_FORMAT = "clang-format-19"
 CPU_SECONDS_PER_UNIT_MAX = 1200
 SECONDS_PER_UNIT_MAX = 5400  # it may share the processors with many tests

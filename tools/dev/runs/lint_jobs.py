@@ -10,12 +10,12 @@ from tidy.source_tree import files
 LINTERS = ("ruff", "mypy", "eslint", "tsc")
 CHANGES_ROW = "clang-format, and clang-tidy on changed files"
 ALL_ROW = "clang-format and clang-tidy"
-CLANG_LINT = [sys.executable, "-B", str(ROOT / "compat-tests/tidy/lint.py"), "--build", "build/release"]
+CLANG_LINT = [sys.executable, "-B", str(ROOT / "tools/dev/tidy/lint.py"), "--build", "build/release"]
 DEEP_JOBS = 51  # odd, because headers and sources alternate in the list of files
 
 
 def linter(name: str) -> Job:
-    return Job(f"lint.{name}", [sys.executable, "-B", str(ROOT / "compat-tests/tidy/linters.py"), name])
+    return Job(f"lint.{name}", [sys.executable, "-B", str(ROOT / "tools/dev/tidy/linters.py"), name])
 
 
 def last_clean_commit(results: str) -> str | None:

@@ -28,7 +28,7 @@ class Usage(unittest.TestCase):
                 parse_model(text)
 
     def test_options_that_would_bypass_the_volume_are_refused(self):
-        for line in ("compare/run.py --data=x", "compare/run.py --simulate-disk cloud", "-m bench cluster events idle"):
+        for line in ("comparison/run.py --data=x", "comparison/run.py --simulate-disk cloud", "-m bench cluster events idle"):
             with self.subTest(line):
                 done = python(f"{line} --volume cloud")
                 self.assertEqual(done.returncode, 2)
@@ -36,7 +36,7 @@ class Usage(unittest.TestCase):
 
     def test_every_command_says_that_it_needs_root(self):
         unprivileged = ["setpriv", "--bounding-set=-sys_admin", "--inh-caps=-sys_admin"] if mount.may_mount() else []
-        for line in ("compare/run.py --volume cloud", "-m bench cluster events --volume cloud", "-m bench simulation", "-m volume ."):
+        for line in ("comparison/run.py --volume cloud", "-m bench cluster events --volume cloud", "-m bench simulation", "-m volume ."):
             with self.subTest(line):
                 done = python(line, *unprivileged)
                 self.assertEqual(done.returncode, 1)

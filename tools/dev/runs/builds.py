@@ -9,7 +9,7 @@ import time
 
 from outcomes import Outcome, say
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 CORES = len(os.sched_getaffinity(0))
 HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864"}  # they make the compiler faster
 SEED_SCRIPTS = ("codec_conformance/seeds", "security/store_seeds", "frames/telemetry_seeds")

@@ -13,7 +13,7 @@ import unittest
 from xml.etree import ElementTree
 
 from chart import Json, number_text
-from compare_test import DESIGNS, CompareTest
+from compare.compare_test import DESIGNS, CompareTest
 from publish import CHART, LOCAL_MARKERS, PAGE, ROOT, SITE_MARKERS, publish, publish_headlines
 from tables import HEADLINES, cell_text
 
@@ -33,13 +33,13 @@ class Publishing(CompareTest):
     def dev_compare(self, *arguments):
         """Runs ./dev compare's script in a checkout at self.directory, whose `braid compare` repeats the last results. Returns its exit code, and the
         arguments of each call."""
-        scripts = shutil.copytree(ROOT / "compat-tests/compare", self.directory / "compat-tests/compare", dirs_exist_ok=True)
+        scripts = shutil.copytree(ROOT / "tools/dev/comparison", self.directory / "tools/dev/comparison", dirs_exist_ok=True)
         program, calls = self.directory / "repeat", self.directory / "calls"
         program.write_text('#!/bin/sh\necho "$*" >> calls\nmkdir -p "$3" && cp out/results.json "$3"\n')
         program.chmod(0o755)
         calls.write_text("")
         ended = subprocess.run([sys.executable, "-B", scripts / "run.py", "--kafka-home", "unused", *arguments], cwd=self.directory, check=False,
-                               env={**os.environ, "BRAID_PROGRAM": str(program), "PYTHONPATH": str(ROOT / "compat-tests")})
+                               env={**os.environ, "BRAID_PROGRAM": str(program), "PYTHONPATH": f"{ROOT}/compat-tests:{ROOT}/tools/dev"})
         return ended.returncode, calls.read_text().splitlines()
 
     def expect_one_run_in_the_readme(self, results):

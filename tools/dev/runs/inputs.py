@@ -16,8 +16,9 @@ from tidy.source_tree import files
 PROGRAM = ("CMakeLists.txt", "CMakePresets.json", "cmake/", "protocol/", "storage/", "broker/", "tools/", "packaging/")
 TEST = re.compile(r"_(test|fuzz)\.\w+$")
 TEST_SUPPORT = re.compile(r"/(testing|mutants|fixtures)/|^docs/(internals/formats/|reference/topic_kinds)")  # with the pages that unit tests read
-READS_EVERYTHING = ("dev", "compat-tests/tidy", "compat-tests/installation", "compat-tests/runs")
-RESULTS_FILE = "compat-tests/runs/results.tsv"  # a run writes it
+READS_EVERYTHING = ("dev", "tools/dev/tidy", "compat-tests/installation", "tools/dev/runs")
+PYTHON_PATH = ("compat-tests", "tools/dev")
+RESULTS_FILE = "tools/dev/runs/results.tsv"  # a run writes it
 
 
 def imported_modules(tree: ast.AST) -> Iterator[str]:
@@ -47,7 +48,8 @@ class Inputs:
             for name in (path, *map(str, pathlib.PurePath(path).parents[:-1])):
                 self.below.setdefault(name, set()).add(path)
         self.support = {path for path in self.digests if TEST_SUPPORT.search(path) and not TEST.search(path) and not path.startswith("compat-tests/")}
-        self.program = {path for path in self.digests if path.startswith(PROGRAM) and not TEST.search(path) and not path.endswith(".md")} - self.support
+        self.program = {path for path in self.digests if path.startswith(PROGRAM) and not TEST.search(path) and not path.endswith(".md")
+                        and not path.startswith("tools/dev/")} - self.support
         self.references = functools.cache(self.find_references)
 
     def without_tests(self, name: str) -> set[str]:
@@ -62,7 +64,7 @@ class Inputs:
             return set()  # its tests will report that
         parents = [str(each) for each in pathlib.PurePath(script).parents]
         named = {posixpath.normpath(f"{parent}/{literal}") for literal in path_literals(tree) for parent in parents} - set(parents)
-        modules = {f"{parent}/{module.replace('.', '/')}.py" for module in imported_modules(tree) for parent in parents}
+        modules = {f"{parent}/{module.replace('.', '/')}.py" for module in imported_modules(tree) for parent in (*parents, *PYTHON_PATH)}
         return {path for name in named | modules for path in self.without_tests(name)}
 
     def reachable(self, paths: Iterable[str]) -> set[str]:

@@ -13,15 +13,14 @@ import sys
 from source_tree import files
 
 HERE = pathlib.Path(__file__).resolve().parent
-ROOT = HERE.parents[1]
+ROOT = HERE.parents[2]
 TOOLS = ROOT / "build/tools"
 NOT_RUN = 77
 # Newer clang-tidy versions than Debian's skip system headers, which saves two thirds of the time.
 PYTHON_TOOLS = {"clang-tidy": "23.1.7", "ruff": "0.17.8", "mypy": "2.5.0"}
 NODE_TOOLS = ["eslint@9.9.1", "@eslint/js@9.9.1", "globals@15.9.0", "typescript@5.9.3"]
 # The rest of compat-tests is test code.
-TOOLING = ("compat-tests/bench/", "compat-tests/compare/", "compat-tests/partial_failures/", "compat-tests/runs/",
-           "compat-tests/side_by_side/", "compat-tests/tidy/", "compat-tests/volume/")
+TOOLING = ("compat-tests/partial_failures/", "compat-tests/side_by_side/")
 SCENARIOS = "compat-tests/side_by_side/of_"
 
 

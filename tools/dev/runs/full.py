@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs every test once, except those whose pass is still valid. Each part that ends replaces its row in compat-tests/runs/results.tsv.
+"""Runs every test once, except those whose pass is still valid. Each part that ends replaces its row in tools/dev/runs/results.tsv.
 
 In the rotation, BRAID_FUZZ_SECONDS is the time for each fuzz target (600), BRAID_FULL_SEEDS are the seeds of the conformance runs (five new ones), and
 BRAID_FULL_MIXES is the number of random request sequences that go to Apache Kafka and Braid (300).

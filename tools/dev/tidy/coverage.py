@@ -11,8 +11,8 @@ import re
 import subprocess
 import sys
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
-FOR_TESTS = re.compile(r"_(test|fuzz|bench)\.cc$|(^|/)(testing|mutants|compat-tests|tools/bench/storage)/")
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+FOR_TESTS = re.compile(r"_(test|fuzz|bench)\.cc$|(^|/)(testing|mutants|compat-tests|tools/dev|tools/bench/storage)/")
 
 
 def measure(build):

@@ -10,7 +10,7 @@ import unittest
 from volume.limits import Model
 from volume.mount import missing_requirement
 
-RUN = pathlib.Path(__file__).parents[1] / "compare/run.py"
+RUN = pathlib.Path(__file__).parents[1] / "comparison/run.py"
 SLOW = Model(3000, 125, 20)
 
 

@@ -230,7 +230,7 @@ class LintReport(unittest.TestCase):
 
 class Coverage(unittest.TestCase):
     def test_only_test_code_is_left_out(self):
-        for name in ("storage/store_test.cc", "protocol/codec_bench.cc", "broker/testing/a.h", "storage/mutants/a.cc", "compat-tests/bench/a.cc",
+        for name in ("storage/store_test.cc", "protocol/codec_bench.cc", "broker/testing/a.h", "storage/mutants/a.cc", "tools/dev/bench/a.cc",
                      "tools/bench/storage/load.cc"):
             self.assertTrue(coverage.FOR_TESTS.search(name), name)
         for name in ("storage/store.cc", "tools/bench/report/comparison_text.cc"):

@@ -95,7 +95,7 @@ class Passes(InATemporaryTree):
                            ["storage/a_test.cc", "compat-tests/a/a.py", "docs/other.md"])
 
     def test_a_check_of_the_whole_tree_runs_again_after_any_change_but_a_new_result(self):
-        self.check_changes(Job("a", ["true", str(self.root / "compat-tests/tidy/links.py")]), ["docs/a.md", "broker/a_test.cc"], [inputs.RESULTS_FILE])
+        self.check_changes(Job("a", ["true", str(self.root / "tools/dev/tidy/links.py")]), ["docs/a.md", "broker/a_test.cc"], [inputs.RESULTS_FILE])
 
     def test_failures_skips_and_runs_with_new_seeds_are_never_reused(self):
         for job in (shell("failed", "exit 1"), shell("skipped", "exit 77"), shell("seeded", repeats=True)):
@@ -220,8 +220,8 @@ class ThisProject(unittest.TestCase):
             return str(script) in paths or (str(script.parent) in paths and script.match(paths[-1]))
 
         run_by_kafka_differential_test = {parts.TESTS / f"security/kafka_{name}_test.py" for name in ("stores", "tokens")}
-        for script in set(parts.TESTS.rglob("*_test.py")) - run_by_kafka_differential_test:
-            with self.subTest(script=script.relative_to(parts.TESTS)):
+        for script in {*parts.TESTS.rglob("*_test.py"), *(builds.ROOT / "tools/dev").rglob("*_test.py")} - run_by_kafka_differential_test:
+            with self.subTest(script=script.relative_to(builds.ROOT)):
                 jobs = [job for job in self.jobs if runs(job, script)]
                 self.assertTrue(jobs)
                 if re.search(r"skipUnless\(.*FULL", script.read_text()):

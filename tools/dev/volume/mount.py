@@ -67,7 +67,7 @@ def mounted(directory: pathlib.Path, model: Model, gib: int, file_system: str = 
     A process in another session owns the mounts, and removes them when its standard input closes. That also happens if the caller is killed."""
     command = [sys.executable, "-B", "-m", "volume", str(directory.absolute()), f"--volume={model.argument()}", f"--volume-gib={gib}",
                f"--file-system={file_system}"]
-    environment = {**os.environ, "PYTHONPATH": str(pathlib.Path(__file__).resolve().parents[1])}
+    environment = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}
     with tempfile.TemporaryFile("w+") as errors:
         owner = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors, env=environment, start_new_session=True)
         assert owner.stdin

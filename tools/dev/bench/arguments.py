@@ -6,7 +6,7 @@ import pathlib
 from collections.abc import Callable, Collection
 from typing import Any
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 LAYOUTS = ("commitlog", "partition")
 
 

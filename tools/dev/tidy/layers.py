@@ -70,7 +70,7 @@ STORE_USE = re.compile(r"\bLogStore\b|[Ss]tore_?(\(\))?(\.|->)log\(\)")
 ABOVE_THE_TIERS = ("broker/api/", "broker/http/", "broker/indexing/", "broker/share/")
 TIER_USE = re.compile(r"\b(remote_reader|RemoteReader|RemoteRound|await_remote_read|is_remote|has_left_local_log)\b"
                       r"|(\.|->)remote\(\)|settings(\(\))?(\.|->)remote\b|broker/(tiering/read|partition/remote)/")
-FOR_TESTS = re.compile(r"_test\.cc$|_fuzz\.cc$|/(testing|mutants)/|^tools/bench/(codec|storage)/|^compat-tests/")
+FOR_TESTS = re.compile(r"_test\.cc$|_fuzz\.cc$|/(testing|mutants)/|^tools/bench/(codec|storage)/|^tools/dev/|^compat-tests/")
 ARCHITECTURE = pathlib.PurePosixPath("docs/internals/architecture.md")
 FOLDER_ROW = re.compile(r"\| `(broker|storage|tools)/?([\w/]*)`")
 INCLUDE = re.compile(r'^\s*#\s*include\s+(?:"([^"]+)"|(<[^>]+>))')
