@@ -14,17 +14,9 @@ install(FILES /usr/share/doc/libcli11-dev/copyright DESTINATION share/doc/braid 
 install(FILES /usr/share/doc/libprotozero-dev/copyright DESTINATION share/doc/braid RENAME copyright.protozero OPTIONAL)  # compiled into the program
 install(FILES ../README.md ../CONTRIBUTING.md ../LICENSE DESTINATION share/doc/braid)
 install(DIRECTORY ../docs DESTINATION share/doc/braid)
-# `braid compat` is a Python program. Its files keep their places in the source tree, by which they find each other.
-set(compat share/braid/compat)
-install(DIRECTORY ../compat-tests/side_by_side DESTINATION ${compat}/compat-tests
-  REGEX "/(CMakeLists\\.txt|__pycache__|with_kafka\\.py|faulty_proxy\\.py|random_[a-z]+\\.py|[a-z_]+_test\\.py)$" EXCLUDE)
-foreach(file compat-tests/harness/__init__.py compat-tests/harness/batch_encoding.py compat-tests/harness/odd_batches.py compat-tests/harness/schema_codec.py
-    protocol/codegen/model.py protocol/codegen/parse.py protocol/codegen/versions.py protocol/schema/errors.tsv tools/bench/report/web/report.css)
-  cmake_path(GET file PARENT_PATH folder)
-  install(FILES ../${file} DESTINATION ${compat}/${folder})
-endforeach()
-install(DIRECTORY ../protocol/schema DESTINATION ${compat}/protocol FILES_MATCHING PATTERN "[0-9][0-9]_*.schema")
-file(CREATE_LINK ${PROJECT_SOURCE_DIR}/compat-tests/side_by_side ${PROJECT_BINARY_DIR}/compat-suite SYMBOLIC)  # for the program before it is installed
+# `braid compat` runs this Python package.
+install(DIRECTORY ../compat-tests/braid_compat DESTINATION share/braid PATTERN __pycache__ EXCLUDE)
+file(CREATE_LINK ${PROJECT_SOURCE_DIR}/compat-tests/braid_compat ${PROJECT_BINARY_DIR}/braid_compat SYMBOLIC)  # for the program before it is installed
 # Only the .deb writes to /etc: dpkg preserves an operator's edits, and `cmake --install` would overwrite them.
 install(FILES server.properties DESTINATION /etc/braid COMPONENT debian EXCLUDE_FROM_ALL)
 

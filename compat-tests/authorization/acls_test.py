@@ -11,8 +11,8 @@ import tempfile
 import unittest
 
 from access_calls import AUTHORIZER, DENY, TOPIC_DENIED, acl, acl_filter, errors_in, fetch_body, new_topic, produce_body, quota, require, secured
+from braid_compat.strict.odd_batches import batch
 from harness.broker import PATIENCE_SECONDS, PROGRAM, Broker, eventually, start_in_vain
-from harness.odd_batches import batch
 from user_client import UserClient, password_of
 
 SECURITY_DISABLED, FETCH_SESSION_ID_NOT_FOUND = 54, 70

@@ -13,11 +13,11 @@ import unittest
 
 from access_calls import acl, acl_filter, errors_in, new_topic, produce_body, quota, require
 from administration_steps import credential
+from braid_compat.strict.odd_batches import batch
 from harness.broker import Broker, eventually, start_in_vain
 from harness.cluster import Cluster
 from harness.http_pages import scrape
-from harness.odd_batches import batch
-from harness.schema_client import PROTOCOL, api_named
+from harness.schema_client import api_named
 from harness.tiered_topics import remote, tiering_settings
 from harness.transaction_calls import GROUP, TRANSACTION, Producer, Session
 from matrix_cases import CASES, CONFIG_BROKER, CONFIG_LOGGER, CONFIG_TOPIC, Fixture, join_streams_group
@@ -79,7 +79,7 @@ class Requests(unittest.TestCase):
         self.lines()
 
     def test_every_api_is_audited_as_its_row_says(self):
-        table = (PROTOCOL.parent / "broker/api/api_table.cc").read_text()
+        table = (pathlib.Path(__file__).resolve().parents[2] / "broker/api/api_table.cc").read_text()
         rules = dict(re.findall(r"ApiKey::k(\w+),[^;]*?answer_\w+,\s+(audited|kAuditedByHandler|kNotAdministrative)", table))
         cases = {case.api.title().replace("_", ""): case for case in CASES if not case.variant}
         self.assertEqual(set(rules), set(cases))

@@ -4,7 +4,7 @@ import dataclasses
 from collections.abc import Callable
 
 from access_calls import acl, acl_filter, fetch_body, new_topic, produce_body, quota
-from harness.odd_batches import batch
+from braid_compat.strict.odd_batches import batch
 from harness.schema_client import Fields
 
 TRANSACTIONAL = 0x10

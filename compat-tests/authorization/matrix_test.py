@@ -1,11 +1,12 @@
 """Every API, unauthenticated, denied and allowed, against what Apache Kafka 4.4 responded. BRAID_FULL=1 checks that recording against Kafka too."""
 
 import os
+import pathlib
 import re
 import unittest
 
 from harness.broker import Broker
-from harness.schema_client import PROTOCOL, api_named, call
+from harness.schema_client import api_named, call
 from harness.telemetry_calls import subscribe
 from matrix import RECORDED, apache_kafka, settings, transcript
 from matrix_cases import CASES
@@ -38,7 +39,7 @@ class AuthorizationMatrix(unittest.TestCase):
         self.assertEqual(served, {api_named(case.api).key for case in CASES})
 
     def test_the_api_table_declares_the_right_that_the_matrix_verifies(self):
-        table = (PROTOCOL.parent / "broker/api/api_table.cc").read_text()
+        table = (pathlib.Path(__file__).resolve().parents[2] / "broker/api/api_table.cc").read_text()
         declared = {api: f"{operation} {resource}" for api, operation, resource in re.findall(r"ApiKey::k(\w+),\s+needs\(k(\w+),\s+k(\w+)\)", table)}
         verified = {case.api.title().replace("_", ""): case.rights.split(",")[0] for case in CASES if case.rights and not case.variant}
         self.assertEqual(declared, verified)

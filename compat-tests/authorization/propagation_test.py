@@ -4,9 +4,9 @@ import unittest
 
 from access_calls import TOPIC_DENIED, acl, acl_filter, errors_in, new_topic, produce_body, quota, require, secured
 from administration_steps import credential
+from braid_compat.strict.odd_batches import batch
 from harness.broker import eventually
 from harness.cluster import Cluster
-from harness.odd_batches import batch
 from user_client import UserClient
 
 

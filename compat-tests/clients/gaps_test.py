@@ -4,10 +4,10 @@ import re
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
+from braid_compat.protocol.batch_encoding import varint
+from braid_compat.strict import odd_batches
 from client_program import ClientProgram, chosen, enter
-from harness import odd_batches
 from harness import partition_calls as calls
-from harness.batch_encoding import varint
 from harness.broker import eventually
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin

@@ -7,7 +7,7 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import odd_batches
+from braid_compat.strict import odd_batches
 from harness import partition_calls as calls
 from harness.admin_calls import set_config
 from harness.broker import LOOPS, eventually, run

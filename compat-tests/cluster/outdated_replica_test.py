@@ -9,13 +9,13 @@ import struct
 import subprocess
 import unittest
 
+from braid_compat.strict.odd_batches import batch, record
 from harness import log_dirs
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
 from harness.cluster_calls import await_isr, create, first_partition
 from harness.faults import Faults
 from harness.kafka import java
-from harness.odd_batches import batch, record
 from harness.server_process import wait_until
 from harness.transaction_calls import Producer, Session, parse_batches, sized
 

@@ -8,7 +8,7 @@ import struct
 import unittest
 
 from harness.broker import Broker
-from harness.odd_batches import (
+from braid_compat.strict.odd_batches import (
     BAD_CODECS,
     INVALID_RECORD,
     INVALID_TIMESTAMP,

@@ -4,7 +4,7 @@ import dataclasses
 import gzip
 import struct
 
-from harness.batch_encoding import crc32c, varint
+from braid_compat.protocol.batch_encoding import crc32c, varint
 from harness.wire import Client, frame, header, text
 
 PRODUCE, FETCH, CREATE_TOPICS, DELETE_TOPICS, DELETE_RECORDS = 0, 1, 19, 20, 21

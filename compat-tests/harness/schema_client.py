@@ -1,11 +1,12 @@
-"""Sends any Kafka request, given as a dictionary for schema_codec."""
+"""Sends any Kafka request, given as a dictionary for braid_compat.protocol.codec."""
 
 import io
 
-from harness.schema_codec import PROTOCOL, Codec, Fields, api_named, read_varint, write_varint
+from braid_compat.protocol.codec import Codec, Fields, read_varint, write_varint
+from braid_compat.protocol.schemas import api_named
 from harness.wire import Client, frame, header
 
-__all__ = ["PROTOCOL", "Codec", "Fields", "api_named", "call", "read_varint", "write_varint"]
+__all__ = ["Codec", "Fields", "api_named", "call", "read_varint", "write_varint"]
 
 
 def call(target: Client | int, name: str, version: int, values: Fields) -> Fields:

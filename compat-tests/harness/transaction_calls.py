@@ -5,8 +5,8 @@ import io
 import struct
 import time
 
+from braid_compat.strict.odd_batches import CONTROL, TRANSACTIONAL, batch, record
 from harness.broker import PATIENCE_SECONDS
-from harness.odd_batches import CONTROL, TRANSACTIONAL, batch, record
 from harness.records_on_the_wire import varint
 from harness.schema_client import call, read_varint
 from harness.wire import Client

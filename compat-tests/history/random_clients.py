@@ -4,8 +4,8 @@ import contextlib
 import itertools
 import random
 
+from braid_compat.strict.odd_batches import TRANSACTIONAL
 from harness import share_calls
-from harness.odd_batches import TRANSACTIONAL
 from harness.transaction_calls import ABORTABLE, FENCED, GROUP, INVALID_STATE, OLD_EPOCH, Producer, Refused, Session, parse_batches
 from random_site import EARLIEST, VIEW_TAG, Copied, Site, Topic, ask, now_ms, patiently, tolerating
 from record_model import Record, Served

@@ -16,6 +16,7 @@ import tempfile
 import time
 import unittest
 
+from braid_compat.strict.odd_batches import batch, record
 from fault_run import MODES, SETTINGS, WRITER, FaultRun
 from harness.broker import PROGRAM, Broker
 from harness.broker import run as run_command
@@ -24,7 +25,6 @@ from harness.cluster_admin import Admin
 from harness.cluster_calls import await_isr
 from harness.cluster_faults import FAULTS, Fault
 from harness.http_pages import scrape
-from harness.odd_batches import batch, record
 from harness.records_on_the_wire import record_batch
 from harness.releases import released_program
 from harness.schema_client import call

@@ -9,11 +9,11 @@ import threading
 import time
 import unittest
 
+from braid_compat.strict.odd_batches import batch, record
 from harness.broker import config_file, run
 from harness.cluster_admin import Admin
 from harness.faults import Faults
 from harness.http_pages import scrape
-from harness.odd_batches import batch, record
 from harness.records_on_the_wire import record_batch
 from harness.secure_broker import AUTHORIZER, PLAIN_MODULE, TLS, TRUST
 from harness.server_process import reserve_port, wait_until

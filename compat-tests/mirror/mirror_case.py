@@ -10,9 +10,9 @@ import unittest
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
+from braid_compat.strict.odd_batches import batch, record
 from harness.broker import TEST_DEFAULTS, run
 from harness.cluster import ClusterBroker
-from harness.odd_batches import batch, record
 from harness.records_on_the_wire import varint
 from harness.server_process import wait_until
 from harness.share_calls import GROUP_RESOURCE, progress

@@ -3,9 +3,9 @@
 import time
 import unittest
 
+from braid_compat.strict.odd_batches import INVALID_RECORD, batch, record
 from harness.broker import Broker, eventually
 from harness.cluster_admin import TOPIC, Admin
-from harness.odd_batches import INVALID_RECORD, batch, record
 from harness.records_on_the_wire import varint
 from harness.transaction_calls import sized
 

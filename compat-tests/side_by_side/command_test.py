@@ -15,15 +15,15 @@ import threading
 import unittest
 from xml.etree import ElementTree
 
+from braid_compat.strict.odd_batches import batch
+from braid_compat.temporary_broker import SETTINGS
 from faulty_proxy import FaultyProxy, framed
 from harness import broker as braid
 from harness import fetched
 from harness.certificates import AUTHORITY, Identity, properties_file
-from harness.odd_batches import batch
 from harness.schema_client import call
 from harness.secure_broker import AUTHORIZER, PASSWORD, PLAIN_MODULE, SCRAM_MODULE, TRUST, SecureBroker
 from harness.server_process import reserve_port
-from temporary_broker import SETTINGS
 
 FULL = bool(os.environ.get("BRAID_FULL"))
 TOPIC, GROUP = 2, 32

@@ -6,22 +6,22 @@ import tempfile
 import unittest
 from unittest import mock
 
-import catalog
-import recordings
-from batches import batches_of
-from client import Cluster
-from comparing import ExpectedDifferences, differences
-from connection import NONE_YET
-from harness.odd_batches import batch
-from limits import SOON_SECONDS
-from names import Names
+from braid_compat.client.cluster_info import ClusterInfo
+from braid_compat.client.connection import NONE_YET
+from braid_compat.client.security import Security
+from braid_compat.limits import SOON_SECONDS
+from braid_compat.results import Result
+from braid_compat.strict import catalog, recordings
+from braid_compat.strict.batches import batches_of
+from braid_compat.strict.comparing import ExpectedDifferences, differences
+from braid_compat.strict.names import Names
+from braid_compat.strict.odd_batches import batch
+from braid_compat.strict.replay import Judge, Replay
+from braid_compat.strict.session import Session
+from braid_compat.strict.steps import SOON_EARLIER, call, records, text, together, topic_text
+from braid_compat.strict.symbols import Symbols
 from random_members import walk_of
 from random_steps import steps_of
-from replay import Judge, Replay, Result
-from security import Security
-from session import Session
-from steps import SOON_EARLIER, call, records, text, together, topic_text
-from symbols import Symbols
 from with_kafka import shortened
 
 ID, OTHER, THIRD = "AAAAAAAAAAAAAAAAAAAAAQ", "AAAAAAAAAAAAAAAAAAAAAg", "AAAAAAAAAAAAAAAAAAAAAw"
@@ -112,7 +112,7 @@ class Requests(unittest.TestCase):
 class OtherClusters(unittest.TestCase):
     def setUp(self):
         brokers = {node: {"host": f"broker-{node}", "port": 9092} for node in (2, 5)}
-        self.cluster = Cluster(Security(), 1, "p-", brokers=brokers, facts={"authorizer.class.name": ""})
+        self.cluster = ClusterInfo(Security(), 1, "p-", brokers=brokers, facts={"authorizer.class.name": ""})
         self.names = Names(self.cluster, "p-", 5)
 
     def test_get_their_own_names_and_broker_ids(self):

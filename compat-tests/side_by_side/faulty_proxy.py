@@ -6,7 +6,7 @@ import struct
 import threading
 from collections.abc import Callable, Iterable, Iterator
 
-from harness.schema_codec import api_named
+from braid_compat.protocol.schemas import api_named
 
 # Takes a response from its correlation id on, and returns the bytes to send instead, or None to close the connection.
 Fault = Callable[[bytes], bytes | None]

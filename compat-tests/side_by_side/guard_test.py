@@ -4,13 +4,13 @@ import re
 import socket
 import unittest
 
-import catalog
-from client import Cluster
-from connection import Connection, encode
-from guard import BROKER, CHANGES, CLUSTER_WIDE, GROUP, MADE_UP_TOPIC_ID, METRICS, READS, TOPIC, Denied, Guard
-from harness.schema_codec import api_named
-from security import Security
-from steps import APIS, versions
+from braid_compat.client.cluster_info import ClusterInfo
+from braid_compat.client.connection import Connection, encode
+from braid_compat.client.guard import BROKER, CHANGES, CLUSTER_WIDE, GROUP, MADE_UP_TOPIC_ID, METRICS, READS, TOPIC, Denied, Guard
+from braid_compat.client.security import Security
+from braid_compat.protocol.schemas import API_KEYS, api_named
+from braid_compat.strict import catalog
+from braid_compat.strict.steps import versions
 
 PREFIX = "braid-compat-0123abcd-"
 OWN, OTHER_RUN, FOREIGN_ID = PREFIX + "t", "braid-compat-ffffffff-t", b"somebody's topic"
@@ -70,7 +70,7 @@ class Rule(unittest.TestCase):
                         self.assertFalse(is_allowed(api, version, filled(request, request.fields, version, field), is_disposable=True), field.name)
 
     def test_an_api_that_no_table_lists_is_denied(self):
-        unlisted = APIS.keys() - READS - CHANGES - CLUSTER_WIDE
+        unlisted = API_KEYS.keys() - READS - CHANGES - CLUSTER_WIDE
         self.assertLessEqual({"create_acls", "delete_acls", "alter_client_quotas", "alter_user_scram_credentials", "unregister_broker"}, unlisted)
         for api in unlisted:
             self.assertFalse(is_allowed(api, versions(api)[0], {}, is_disposable=True), api)
@@ -106,7 +106,7 @@ class Rule(unittest.TestCase):
         scenario, = catalog.scenarios(["transactional offsets: invalid and out of order"])
         verifies = {"transaction.partition.verification.enable": "true"}
         for facts, version_count, runs in ((verifies, 6, True), (verifies, 4, False), ({}, 6, False)):
-            cluster = Cluster(Security(), 1, PREFIX, facts=facts, versions={"txn_offset_commit": range(version_count)})
+            cluster = ClusterInfo(Security(), 1, PREFIX, facts=facts, versions={"txn_offset_commit": range(version_count)})
             self.assertEqual(not scenario.obstacle(cluster), runs, (facts, version_count))
 
     def test_a_regular_expression_may_match_only_own_topics(self):

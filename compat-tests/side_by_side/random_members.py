@@ -3,9 +3,9 @@
 import dataclasses
 import random
 
-from connection import NONE_YET
-from of_groups import LAST, PROTOCOLS, READY, beats, commits, committed, described, joins, leaves, syncs
-from steps import SOON, SOON_EARLIER, Call, Step, call, versions
+from braid_compat.client.connection import NONE_YET
+from braid_compat.strict.scenarios.of_groups import LAST, PROTOCOLS, READY, beats, commits, committed, described, joins, leaves, syncs
+from braid_compat.strict.steps import SOON, SOON_EARLIER, Call, Step, call, versions
 
 STRANGER = "nobody"
 TIMEOUT_MS = 1_800_000  # the most that Kafka allows by default; after a timeout it would pick the next leader by chance

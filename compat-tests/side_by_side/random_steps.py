@@ -2,8 +2,9 @@
 
 import random
 
-from harness.odd_batches import BAD_CODECS, TRANSACTIONAL, bad_batches
-from steps import APIS, MOMENT, call, made, records, versions
+from braid_compat.strict.odd_batches import BAD_CODECS, TRANSACTIONAL, bad_batches
+from braid_compat.strict.steps import MOMENT, call, made, records, versions
+from braid_compat.protocol.schemas import API_KEYS
 
 NAMES = ("a", "b", "c", "d.e", "f", "missing")
 CONFIGS = {
@@ -135,4 +136,4 @@ def steps_of(seed, count):
     return begin + [call(api, dice.choice(versions(api, FIRST.get(api))), REQUESTS[api](dice)) for api in apis]
 
 
-assert REQUESTS.keys() <= APIS.keys()
+assert REQUESTS.keys() <= API_KEYS.keys()

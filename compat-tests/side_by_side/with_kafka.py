@@ -15,26 +15,28 @@ from typing import Any
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
 
-import catalog
-import recordings
-import reports
-from client import Client, Cluster
-from comparing import BRAID_TABLE, NOT_RUN, SAME, ExpectedDifferences
-from discovery import discover
-from guard import Guard
+from braid_compat import reports
+from braid_compat.client.cluster_info import ClusterInfo
+from braid_compat.client.discovery import discover
+from braid_compat.client.guard import Guard
+from braid_compat.client.routing import Client
+from braid_compat.client.security import Security
+from braid_compat.limits import JOBS
+from braid_compat.results import NOT_RUN, SAME, Finding, Result
+from braid_compat.runner import Runner, run_each
+from braid_compat.strict import catalog, recordings
+from braid_compat.strict.comparing import ExpectedDifferences
+from braid_compat.strict.replay import Judge
+from braid_compat.strict.scenarios.of_consumer_groups import consumer_walk
+from braid_compat.strict.session import SILENT, LeftOut, Session, holds
+from braid_compat.strict.steps import Step
+from braid_compat.temporary_broker import SETTINGS
 from harness import braid, fetched, kafka, servers
-from limits import JOBS
-from of_consumer_groups import consumer_walk
 from random_members import walk_of
 from random_steps import steps_of
-from replay import Finding, Judge, Result
-from runner import Runner, run_each
-from security import Security
-from session import SILENT, LeftOut, Session, holds
-from steps import Step
-from temporary_broker import SETTINGS
 
 FOLDER = fetched.WORK.parent / "side_by_side"
+BRAID_TABLE = pathlib.Path(__file__).with_name("expected_differences.tsv")
 EXIT_NOT_RUN = 77
 TIMEOUT_SECONDS = 60
 RECORDING_SOON_SECONDS = 2  # a busy Kafka must not be recorded as waiting
@@ -47,7 +49,7 @@ PRODUCTION = {"auto.create.topics.enable": "false", "broker.rack": "rack-{id}", 
 
 
 @contextlib.contextmanager
-def started(kind: Any, name: str, nodes: int = 1) -> Iterator[Cluster]:
+def started(kind: Any, name: str, nodes: int = 1) -> Iterator[ClusterInfo]:
     """One node has the settings of the recordings. Several are treated as a cluster that is in use, and their ids do not include 1."""
     folder = FOLDER / f"{kind.name}-{name}"
     servers.stop(folder)  # of a run that was cut off
@@ -58,7 +60,7 @@ def started(kind: Any, name: str, nodes: int = 1) -> Iterator[Cluster]:
         servers.stop(folder)
 
 
-def responses_of(cluster: Cluster, scenario: catalog.Scenario) -> list[Any] | str:
+def responses_of(cluster: ClusterInfo, scenario: catalog.Scenario) -> list[Any] | str:
     """The response to each call, or why the scenario cannot be recorded."""
     if unmet := [need for need in scenario.needs() if cluster.facts.get(need.fact) != need.value]:
         return f"needs.tsv has {unmet[0]}, but Kafka has {cluster.facts.get(unmet[0].fact)}"
@@ -73,7 +75,7 @@ def responses_of(cluster: Cluster, scenario: catalog.Scenario) -> list[Any] | st
     return recorded
 
 
-def record(cluster: Cluster, chosen: list[catalog.Scenario]) -> int:
+def record(cluster: ClusterInfo, chosen: list[catalog.Scenario]) -> int:
     """Keeps the current recordings of the other scenarios. Returns the number of those that cannot be recorded."""
     every, old, failures = catalog.scenarios(), recordings.load(chosen), 0
     responses = {each.name: old[each.name].responses for each in every if each.name in old and old[each.name].fits(each)}
@@ -100,9 +102,9 @@ def unlisted(result: Result) -> Iterator[Finding]:
             yield Finding(**{**vars(finding), "differences": unknown})
 
 
-def check(cluster: Cluster, name: str, chosen: list[catalog.Scenario], known: ExpectedDifferences) -> int:
+def check(cluster: ClusterInfo, name: str, chosen: list[catalog.Scenario], known: ExpectedDifferences) -> int:
     """Runs the scenarios as `braid compat` does, and returns the number of failures."""
-    runner = Runner(cluster, recordings.load(chosen), known, threading.Event())
+    runner = Runner(cluster, known, threading.Event())
     whole = runner.run(name, chosen, JOBS, lambda _: None)
     failures = [(each.scenario, first) for each in whole.results for first in itertools.islice(unlisted(each), 1)]
     for scenario, finding in failures:
@@ -118,7 +120,7 @@ def check(cluster: Cluster, name: str, chosen: list[catalog.Scenario], known: Ex
 class Pair:
     """A Kafka and a Braid that get the same random requests, one step at a time."""
 
-    def __init__(self, clusters: list[Cluster], known: ExpectedDifferences) -> None:
+    def __init__(self, clusters: list[ClusterInfo], known: ExpectedDifferences) -> None:
         self._clusters, self._known = clusters, known
         for cluster in clusters:  # both must have the internal topic, which counts in a page of all topics
             client = Client(cluster, Guard(cluster.prefix, True), min(cluster.brokers))

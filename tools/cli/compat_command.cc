@@ -23,8 +23,8 @@ namespace braid::broker {
 namespace {
 
 // Relative to the program's directory: in a package, and in a build directory.
-constexpr const char* kInstalledCompatSuite = "../share/braid/compat/compat-tests/side_by_side/run.py";
-constexpr const char* kCheckoutCompatSuite = "compat-suite/run.py";
+constexpr const char* kInstalledCompatSuite = "../share/braid/braid_compat/__main__.py";
+constexpr const char* kCheckoutCompatSuite = "braid_compat/__main__.py";
 constexpr int kCompatJobsMax = 64;  // each job has a thread and a few connections to every broker
 
 /// The options as they are passed on, each as "--name=VALUE" or "--name".
@@ -81,10 +81,15 @@ void add_compat_options(CLI::App& command, CompatArguments& arguments) {
       ->needs(servers);
   add_value("--only", "PATTERN", "run the features or scenarios whose name matches, as in a shell; may be repeated")
       ->take_all();
+  add_value("--level", "", "the highest level to run; default: features, or strict on a disposable cluster")
+      ->check(CLI::IsMember({"core", "features", "strict"}));
+  add_switch("--fail-on-strict", "run the strict level too, and let its differences affect the exit code");
   add_switch("--list", "print the features and their scenarios, and run nothing");
   add_switch("--disposable-cluster", "also run scenarios that change the whole cluster, which can delete its data")
       ->needs(servers);
-  add_value("--known-differences", "FILE", "a table of differences that do not affect the exit code");
+  add_value("--known-differences", "FILE", "run the strict level, and fail on differences that are not in this table");
+  add_value("--prefix", "TEXT", "put this text before braid-compat- in all names");
+  add_value("--label", "TEXT", "the broker's name in the results, such as its product and version");
   add_value("--out", "DIR", "where to write report.html, results.json and junit.xml; default: braid-compat");
   add_value("--jobs", "N", "scenarios that run at the same time; default: 8")->check(CLI::Range(1, kCompatJobsMax));
   add_parsed(command, "--timeout", "SECONDS", "how long to wait for one response or condition; default: 30",
@@ -95,20 +100,23 @@ void add_compat_options(CLI::App& command, CompatArguments& arguments) {
                return problem;
              });
   add_value("-o,--format", "", "format of the summary; default: text")->check(CLI::IsMember({"text", "json"}));
+  add_value("--compare", "RESULT", "run nothing, and show this results.json beside the others; repeat it for each")
+      ->take_all();
   add_value("--clean-up", "PREFIX", "run nothing, and remove what a killed run has left behind")->needs(servers);
 }
 
 }  // namespace
 
 void add_compat_command(CLI::App& app, ClientCommand& chosen) {
-  CLI::App& command = *app.add_subcommand("compat", "compare any broker's responses with those of Apache Kafka");
+  CLI::App& command = *app.add_subcommand("compat", "test whether any broker is compatible with Apache Kafka");
   const auto arguments = std::make_shared<CompatArguments>();
   add_compat_options(command, *arguments);
   command.callback([&chosen, arguments] { chosen = [arguments] { return run_compat_suite(*arguments); }; });
   command.footer(
-      "It changes only topics, groups and transactional ids whose names begin with braid-compat-, and it\n"
-      "needs Python 3. See docs/guides/compatibility_suite.md.\n\n"
-      "Exit codes: 0 no unknown difference, 10 differences, 1 failure, 2 invalid usage, 130 interrupted.");
+      "It changes only resources whose names have the run's prefix, braid-compat-RANDOM-, and it needs\n"
+      "Python 3. See docs/guides/compatibility_suite.md.\n\n"
+      "Exit codes: 0 the core and the offered features pass, 10 one of them fails, 1 the core could not\n"
+      "run, 2 invalid usage, 130 interrupted.");
 }
 
 }  // namespace braid::broker

@@ -10,9 +10,9 @@ from bench.deployment import Deployment, Settings
 from bench.lab import Run
 from bench.processes import WAIT_SECONDS, Failed
 from bench.results import progress
+from braid_compat.strict.odd_batches import TRANSACTIONAL, batch, record
 from harness.broker import LOOPS
 from harness.http_pages import ON
-from harness.odd_batches import TRANSACTIONAL, batch, record
 from harness.server_process import wait_until
 from harness.transaction_calls import Producer, Session
 from harness.wire import Client, frame, header

@@ -20,8 +20,8 @@ NOT_RUN = 77
 PYTHON_TOOLS = {"clang-tidy": "23.1.7", "ruff": "0.17.8", "mypy": "2.5.0"}
 NODE_TOOLS = ["eslint@9.9.1", "@eslint/js@9.9.1", "globals@15.9.0", "typescript@5.9.3"]
 # The rest of compat-tests is test code.
-TOOLING = ("compat-tests/partial_failures/", "compat-tests/side_by_side/")
-SCENARIOS = "compat-tests/side_by_side/of_"
+TOOLING = ("compat-tests/braid_compat/", "compat-tests/partial_failures/", "compat-tests/side_by_side/")
+SCENARIOS = "compat-tests/braid_compat/strict/scenarios/"
 
 
 def exempt_files() -> set[str]:

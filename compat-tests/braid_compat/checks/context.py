@@ -1,0 +1,169 @@
+"""What a scenario of the core or of a feature works with: a client, names of its own, and assertions."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import secrets
+import threading
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any, TypeVar
+
+from braid_compat.client.cleanup import remove
+from braid_compat.client.cluster_info import ClusterInfo
+from braid_compat.client.connection import Unanswered
+from braid_compat.client.guard import Guard
+from braid_compat.client.routing import Client, Pending, polls
+from braid_compat.protocol.codec import Fields
+from braid_compat.protocol.errors import NOT_AUTHORIZED, REFUSED_BY_SETTING, codes_in, name_of
+from braid_compat.results import Interrupted, NotRun
+
+Value = TypeVar("Value")
+
+
+class Failure(Exception):
+    """The broker does not do what an application needs."""
+
+    def __init__(self, what: str, actual: Any, expected: Any) -> None:
+        super().__init__(f"{what}: expected {expected}, got {actual}")
+        self.what, self.actual, self.expected = what, actual, expected
+
+
+class NotSupported(Exception):
+    """The broker says that it lacks the feature. The text says how."""
+
+
+@dataclasses.dataclass(frozen=True)
+class Exchange:
+    """A request and its response, which is None if there was none."""
+
+    api: str
+    version: int
+    request: Fields
+    response: Fields | None = None
+
+
+def errors_in(response: Fields) -> list[str]:
+    """The names of the errors at any depth."""
+    return sorted(name_of(code) for code in codes_in(response) - {0})
+
+
+class Context:
+    """Belongs to one scenario and one thread. As a context manager, it removes what the scenario has created.
+
+    Its methods raise Failure, Unanswered, NotRun if a right is missing, and Interrupted once `stop` is set. In requests, the keywords `node` and `connection`
+    choose a broker and name a connection, and all others are fields."""
+
+    def __init__(self, cluster: ClusterInfo, stop: threading.Event) -> None:
+        self.cluster, self._stop = cluster, stop
+        self.prefix = f"{cluster.prefix}{secrets.token_hex(3)}-"
+        self.client = Client(cluster, Guard(self.prefix, is_disposable=False), secrets.choice(list(cluster.brokers)))
+        self.member_ids: set[str] = set()  # that the broker has given out; the cleanup removes them
+        self.last = Exchange("", 0, {})
+        self.response_count = 0
+        self.left_out: dict[str, int] = {}
+        self._name_count = 0
+
+    def __enter__(self) -> Context:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.client.close()
+        self.client.versions.clear()
+        with contextlib.closing(self.client):
+            remove(self.client, self.client.guard.named, self.member_ids)
+
+    def name(self, kind: str) -> str:
+        """A new name for a topic, a group or another resource."""
+        self._name_count += 1
+        return f"{self.prefix}{kind}{self._name_count}"
+
+    def ok(self, api: str, /, node: int | None = None, connection: str | None = None, **body: Any) -> Fields:
+        """As call(), and the response must have no error."""
+        response = self.call(api, node=node, connection=connection, **body)
+        self.expect("errors", errors_in(response), [])
+        return response
+
+    def call(self, api: str, /, node: int | None = None, connection: str | None = None, **body: Any) -> Fields:
+        """Repeats the request after transient errors, as a client library does."""
+        return self._exchange(api, body, lambda: self.client.call(api, body, node, connection))
+
+    def ask(self, api: str, /, node: int | None = None, connection: str | None = None, **body: Any) -> Fields:
+        """Sends the request once."""
+        return self.send(api, node=node, connection=connection, **body)()
+
+    def send(self, api: str, /, node: int | None = None, connection: str | None = None, **body: Any) -> Callable[[], Fields]:
+        """Sends the request once, and returns a function that waits for the response."""
+        self._begin(api, body)
+        pending: Pending = self.client.send(api, body, node, connection)
+        return lambda: self._exchange(api, body, lambda: self.client.receive(pending))
+
+    def expect(self, what: str, actual: Any, expected: Any) -> None:
+        if actual != expected:
+            raise Failure(what, actual, expected)
+
+    def require(self, holds: object, what: str, actual: Any, expected: str) -> None:
+        """For an expectation that is not one value, and that `expected` describes."""
+        if not holds:
+            raise Failure(what, actual, expected)
+
+    def expect_error(self, response: Fields, *accepted: str) -> None:
+        """The response must have an error, and only those with these names."""
+        errors = errors_in(response)
+        self.require(errors and set(errors) <= set(accepted), "errors", errors, " or ".join(accepted))
+
+    def eventually(self, attempt: Callable[[], Value], seconds: float | None = None) -> Value:
+        """Repeats `attempt` while it raises Failure. After the timeout, the last Failure stands."""
+        for _ in polls(self.cluster.timeout if seconds is None else seconds):
+            try:
+                return attempt()
+            except Failure as failure:
+                last = failure
+        raise last
+
+    def pause(self, seconds: float) -> None:
+        """For a scenario about time. Others wait with eventually()."""
+        if self._stop.wait(seconds):
+            raise Interrupted
+
+    def leave_out(self, reason: str) -> None:
+        """Reports a part of the scenario that does not apply to this cluster."""
+        self.left_out[reason] = self.left_out.get(reason, 0) + 1
+
+    @contextlib.contextmanager
+    def set_up(self, what: str) -> Iterator[None]:
+        """A failure inside means "not run". Use it only for steps that another scenario tests."""
+        try:
+            yield
+        except (Failure, Unanswered) as reason:
+            raise NotRun(f"{what} failed: {reason}") from None
+
+    def every_version(self, *apis: str, lowest: Mapping[str, int] | None = None) -> Iterator[None]:
+        """Yields until each of the APIs has been sent in all versions that the broker offers, the oldest together and the newest together.
+        `lowest` leaves out the versions that cannot express the scenario, but never the broker's newest."""
+        for api in apis:
+            self.client.version_of(api)
+        offered = {api: self.cluster.shared_versions(api) for api in apis}
+        chosen = {api: [each for each in versions if each >= (lowest or {}).get(api, 0)] or versions[-1:] for api, versions in offered.items()}
+        rounds, before = max(map(len, chosen.values())), dict(self.client.versions)
+        for number in range(rounds):
+            self.client.versions.update({api: versions[number * len(versions) // rounds] for api, versions in chosen.items()})
+            yield
+        self.client.versions = before
+
+    def _begin(self, api: str, body: Fields) -> None:
+        if self._stop.is_set():
+            raise Interrupted
+        self.last = Exchange(api, -1, body)  # version_of() raises if the broker lacks the API
+        self.last = Exchange(api, self.client.version_of(api), body)
+
+    def _exchange(self, api: str, body: Fields, respond: Callable[[], Fields]) -> Fields:
+        self._begin(api, body)
+        response = respond()
+        self.last = dataclasses.replace(self.last, response=response)
+        self.response_count += 1
+        if self.cluster.may_have_authorizer and (denied := codes_in(response) & NOT_AUTHORIZED):
+            raise NotRun(f"a right is missing: {api} got {name_of(min(denied))}")
+        if not self.cluster.is_temporary and (refused := codes_in(response) & REFUSED_BY_SETTING):
+            raise NotRun(f"the cluster does not permit it: {api} got {name_of(min(refused))}")
+        return response

@@ -1,0 +1,1 @@
+"""The optional features. Each module defines instances of scenario.Feature."""

@@ -1,0 +1,50 @@
+"""Topics for a scenario to work on."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from braid_compat.checks.context import Context
+from braid_compat.protocol.codec import Fields
+from braid_compat.results import NotRun
+
+REPLICAS_USUAL = 3
+# A scenario must not depend on the cluster's defaults for these. They are set only where the cluster reports another value.
+ASSUMED = {"cleanup.policy": ("log.cleanup.policy", "delete"), "message.timestamp.type": ("log.message.timestamp.type", "CreateTime")}
+
+
+def new_topic(context: Context, name: str, partitions: int = 1, configs: Mapping[str, object] | None = None) -> Fields:
+    """An element of a CreateTopics request. It has enough replicas for the usual min.insync.replicas."""
+    facts = context.cluster.facts
+    settings = {**{key: value for key, (broker_key, value) in ASSUMED.items() if facts.get(broker_key, value) != value}, **(configs or {})}
+    return {"name": name, "num_partitions": partitions, "replication_factor": min(REPLICAS_USUAL, len(context.cluster.brokers)),
+            "configs": [{"name": key, "value": str(value)} for key, value in settings.items()]}
+
+
+def require_deletion(context: Context, kind: str) -> None:
+    """Raises NotRun if the run could not remove the "topics" or "groups" that it creates."""
+    fact = context.cluster.facts.get(f"deleting {kind}", "allowed")
+    if fact != "allowed" and not context.cluster.is_disposable:
+        raise NotRun(f"it would leave {kind} behind, because deleting them gives: {fact}; --disposable-cluster allows that")
+
+
+def create_topic(context: Context, partitions: int = 1, configs: Mapping[str, object] | None = None) -> str:
+    """Returns the topic's name once every broker knows it and its leaders serve it. It is a set-up step."""
+    require_deletion(context, "topics")
+    name = context.name("topic")
+    with context.set_up("creating a topic"):
+        context.ok("create_topics", topics=[new_topic(context, name, partitions, configs)], timeout_ms=int(context.cluster.timeout * 1000))
+        await_topic(context, name, partitions)
+    return name
+
+
+def await_topic(context: Context, name: str, partitions: int) -> None:
+    def is_known(node: int) -> None:
+        described, = context.ok("metadata", node=node, topics=[{"name": name}], allow_auto_topic_creation=False)["topics"]
+        context.expect("partitions", sorted(each["partition_index"] for each in described["partitions"]), list(range(partitions)))
+
+    for node in context.cluster.brokers:
+        context.eventually(lambda node=node: is_known(node))  # type: ignore[misc]
+    context.client.forget(name)
+    context.client.topic(name)
+    context.ok("list_offsets", replica_id=-1, topics=[{"name": name, "partitions": [{"partition_index": each, "timestamp": -1} for each in range(partitions)]}])

@@ -1,0 +1,1 @@
+"""The client of the cluster under test."""

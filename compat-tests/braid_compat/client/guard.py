@@ -1,0 +1,157 @@
+"""The safety rule: a request may change only resources whose names begin with the run's prefix.
+
+Connection.send, the only code that writes to a broker, passes every request through Guard.check. The guard decodes the bytes that are about to be sent, so
+it also sees default values, and it denies whatever its tables do not allow."""
+
+import io
+import itertools
+import re
+import struct
+from collections.abc import Iterator
+from typing import Any
+
+from braid_compat.limits import PARTITIONS_MAX
+from braid_compat.protocol.codec import Codec, Fields
+from braid_compat.protocol.schemas import api_named
+
+RUN_PREFIX = re.compile(r"braid-compat-[0-9a-f]{8}-")
+MADE_UP_TOPIC_ID = b"no such topic:"  # two more bytes complete a topic id that no broker has assigned
+TOPIC, BROKER, LOGGER, METRICS, GROUP = 2, 4, 8, 16, 32  # the types of configuration resources
+# These names lose their meaning with a prefix. Any request that names one is a change of the whole cluster, unless it only reads a topic.
+UNPREFIXED = ("", ".", "..", "__consumer_offsets", "__transaction_state", "__cluster_metadata")
+
+READS = frozenset("""
+    api_versions consumer_group_describe describe_cluster describe_configs describe_groups describe_log_dirs describe_producers describe_quorum
+    describe_share_group_offsets describe_topic_partitions describe_transactions find_coordinator list_config_resources list_groups list_offsets
+    list_partition_reassignments list_transactions offset_fetch offset_for_leader_epoch read_share_group_state_summary sasl_authenticate sasl_handshake
+    share_group_describe streams_group_describe""".split())
+# These affect only the resources that they name, or the connection's own session. Metadata may create topics.
+CHANGES = frozenset("""
+    add_offsets_to_txn add_partitions_to_txn alter_configs alter_partition_reassignments alter_replica_log_dirs alter_share_group_offsets
+    consumer_group_heartbeat create_partitions create_topics delete_groups delete_records delete_share_group_offsets delete_share_group_state delete_topics
+    end_txn fetch heartbeat incremental_alter_configs init_producer_id initialize_share_group_state join_group leave_group metadata offset_commit
+    offset_delete produce read_share_group_state share_acknowledge share_fetch share_group_heartbeat streams_group_heartbeat
+    streams_group_topology_description_update sync_group txn_offset_commit write_share_group_state write_txn_markers""".split())
+CLUSTER_WIDE = frozenset("""
+    create_delegation_token describe_delegation_token elect_leaders expire_delegation_token get_telemetry_subscriptions push_telemetry
+    renew_delegation_token update_features""".split())
+# A body of zeros names no resource in any version of these, whether the broker can parse it or not.
+MALFORMED = frozenset(("create_topics", "describe_configs", "fetch", "list_offsets", "metadata", "produce"))
+UNDECODABLE = (EOFError, IndexError, RecursionError, UnicodeDecodeError, struct.error)
+
+
+class Denied(Exception):
+    """The request was not sent. The text says why."""
+
+
+def _resources(codec: Codec, fields: list[Any], values: Fields) -> Iterator[tuple[str, Any]]:
+    """Yields the kind and the value of each field that names a resource or sets its size."""
+    for field in fields:
+        value = values.get(field.name)
+        for item in [] if value is None else value if field.is_array else [value]:
+            if field.is_struct:
+                yield from _resources(codec, codec.structs[field.type].fields, item)
+            elif field.entity in ("topic", "group", "transactional_id"):
+                yield field.entity, item
+            elif field.name == "group_id":  # the share coordinator's schemas do not mark it
+                yield "group", item
+            elif field.name.endswith("_topic_regex") and field.type == "string":
+                yield "pattern", item
+            elif field.name == "resource_name":
+                yield "config", (values["resource_type"], item)
+            elif field.name in ("topic_id", "replica_id", "coordinator_epoch", "num_partitions", "count"):
+                yield field.name, item
+
+
+def _is_confined(pattern: str, prefix: str) -> bool:
+    """Whether the regular expression is the prefix followed by one group, so that it can match no other name."""
+    wrapped = re.fullmatch(re.escape(prefix) + r"-?\(\?:(.*)\)", pattern, re.DOTALL)
+    if not wrapped or re.search(r"\\[(Q]|\[.*\(.*\]", wrapped[1], re.DOTALL):  # a literal parenthesis would spoil the count
+        return False
+    return min(itertools.accumulate((char == "(") - (char == ")") for char in wrapped[1]), default=0) >= 0
+
+
+class Guard:
+    """Decides for one scenario, and remembers what its requests may have created. It belongs to one thread.
+
+    With `is_disposable`, it also allows changes of the whole cluster. Even then, no request may name somebody else's topic or group."""
+
+    def __init__(self, prefix: str, is_disposable: bool) -> None:
+        if not RUN_PREFIX.match(prefix):
+            raise ValueError(f"{prefix!r} is not the prefix of a run")
+        self.prefix, self._is_disposable = prefix, is_disposable
+        self._topic_ids = {bytes(16)}
+        self.named: dict[str, set[Any]] = {kind: set() for kind in ("topic", "group", "transactional_id", "config")}
+
+    def check(self, api: str, version: int, body: bytes) -> None:
+        """Raises Denied unless the request is allowed."""
+        if api not in READS | CHANGES | CLUSTER_WIDE:
+            raise Denied(f"{api} is never sent")
+        if api in CLUSTER_WIDE:
+            self._need_disposable(f"{api} concerns the whole cluster")
+        if api == "api_versions" or (api in MALFORMED and not any(body)):
+            return
+        resources = self._decoded_resources(api, version, body)
+        for kind, value in resources:
+            self._check_resource(kind, value, changes=api not in READS)
+        for kind, value in resources:
+            if api not in READS and kind in self.named and (value[1] if kind == "config" else value).startswith(self.prefix):
+                self.named[kind].add(value)
+
+    def observe(self, api: str, response: Fields) -> None:
+        """Learns the ids of the run's own topics."""
+        if api in ("create_topics", "metadata", "describe_topic_partitions"):
+            own = (topic for topic in response["topics"] if (topic["name"] or "").startswith(self.prefix))
+            self._topic_ids.update(topic["topic_id"] for topic in own if "topic_id" in topic)
+
+    def _decoded_resources(self, api: str, version: int, body: bytes) -> list[tuple[str, Any]]:
+        request, source = api_named(api).messages[0], io.BytesIO(body)
+        if version not in request.versions:
+            raise Denied(f"version {version} of {api} is unknown")
+        codec = Codec(request, version)
+        try:
+            values = codec.read_struct(request.fields, source)
+        except UNDECODABLE:
+            raise Denied(f"the {api} request is malformed") from None
+        if source.read(1):
+            raise Denied(f"the {api} request has surplus bytes")
+        return list(_resources(codec, request.fields, values))
+
+    def _check_resource(self, kind: str, value: Any, changes: bool) -> None:
+        if kind == "topic_id":
+            if value not in self._topic_ids and not value.startswith(MADE_UP_TOPIC_ID):
+                raise Denied("it names the id of a topic that is not the run's own")
+        elif kind == "pattern":
+            if value and not _is_confined(value, self.prefix):
+                raise Denied("its regular expression could match a topic that is not the run's own")
+        elif kind == "replica_id":
+            if value >= 0:
+                raise Denied("it claims to come from a replica")
+        elif kind == "coordinator_epoch":
+            if value > 0:
+                self._need_disposable("its marker could fence the transaction coordinator")
+        elif kind in ("num_partitions", "count"):
+            if value > PARTITIONS_MAX:
+                self._need_disposable(f"it asks for more than {PARTITIONS_MAX} partitions")
+        elif kind == "config":
+            resource_type, name = value
+            if changes and resource_type not in (TOPIC, GROUP):  # a subscription to metrics affects all clients, whatever its name
+                self._need_disposable("it changes configuration other than that of a topic or a group")
+            if resource_type not in (BROKER, LOGGER):
+                self._check_name(name, changes)
+        elif kind == "group" and not value:
+            self._need_disposable("the group without a name may be somebody else's")
+        else:
+            self._check_name(value, changes)
+
+    def _check_name(self, name: str, changes: bool) -> None:
+        if name.startswith(self.prefix):
+            return
+        if name not in UNPREFIXED:
+            raise Denied(f"{name!r} is not the run's own")
+        if changes:
+            self._need_disposable("it would change a name that cannot have the run's prefix")
+
+    def _need_disposable(self, reason: str) -> None:
+        if not self._is_disposable:
+            raise Denied(reason)

@@ -1,0 +1,248 @@
+"""A client of the cluster under test: its connections, and the choice of the brokers that get a request."""
+
+from __future__ import annotations
+
+import copy
+import dataclasses
+import time
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from braid_compat.client.cluster_info import ClusterInfo
+from braid_compat.client.connection import NONE_YET, Connection, Response, Unanswered
+from braid_compat.client.guard import Guard
+from braid_compat.client.topics import BY_LEADER, Topic, partitions_of, split, structs_with_only_an_id
+from braid_compat.limits import POLL_SECONDS_FIRST, POLL_SECONDS_MAX
+from braid_compat.protocol.codec import Fields, uuid_text
+from braid_compat.protocol.errors import COORDINATOR_NOT_READY, PARTITION_NOT_READY, TRANSIENT, codes_in, name_of, values_of
+from braid_compat.protocol.schemas import api_named
+
+GROUP_KEY, TRANSACTION_KEY, SHARE_KEY = range(3)  # the key types of FindCoordinator
+# The field that holds the key of a request's coordinator.
+KEY_FIELDS = {
+    **dict.fromkeys("""alter_share_group_offsets consumer_group_heartbeat delete_share_group_offsets heartbeat join_group leave_group offset_commit
+                       offset_delete offset_fetch share_group_heartbeat streams_group_heartbeat streams_group_topology_description_update sync_group
+                       txn_offset_commit""".split(), (GROUP_KEY, "group_id")),
+    **dict.fromkeys(("add_offsets_to_txn", "end_txn", "init_producer_id"), (TRANSACTION_KEY, "transactional_id")),
+    "add_partitions_to_txn": (TRANSACTION_KEY, "v3_and_below_transactional_id"),
+}
+# From this version on, a request has a list of keys, or of elements with a key. It is split by coordinator.
+KEY_LISTS = {
+    **dict.fromkeys(("consumer_group_describe", "share_group_describe", "streams_group_describe"), (0, GROUP_KEY, "group_ids")),
+    "add_partitions_to_txn": (4, TRANSACTION_KEY, "transactions"),
+    "delete_groups": (0, GROUP_KEY, "groups_names"),
+    "describe_groups": (0, GROUP_KEY, "groups"),
+    "describe_share_group_offsets": (0, GROUP_KEY, "groups"),
+    "describe_transactions": (0, TRANSACTION_KEY, "transactional_ids"),
+    "offset_fetch": (8, GROUP_KEY, "groups"),
+}
+TO_EVERY_BROKER = ("list_groups", "list_transactions")
+TO_ONE_LEADER = ("alter_replica_log_dirs", "describe_log_dirs", "write_txn_markers", *BY_LEADER)  # of any topic that the request names
+TO_CONTROLLER = """alter_partition_reassignments create_partitions create_topics delete_topics elect_leaders list_partition_reassignments
+                   update_features""".split()
+MERGED_LISTS = ("groups", "responses", "topics", "results", "results_by_transaction", "transaction_states")
+# The requests that show whether a coordinator has loaded its state.
+PROBES = {GROUP_KEY: ("describe_groups", "groups"), TRANSACTION_KEY: ("describe_transactions", "transactional_ids")}
+
+
+def polls(seconds: float) -> Iterator[None]:
+    """Yields at once, and then after growing pauses until the time is over."""
+    deadline, pause = time.monotonic() + seconds, POLL_SECONDS_FIRST
+    yield
+    while time.monotonic() < deadline:
+        time.sleep(pause)
+        pause = min(2 * pause, POLL_SECONDS_MAX)
+        yield
+
+
+def merged(responses: list[Response]) -> Response:
+    """The responses of several brokers as one."""
+    parts = [response for response in responses if isinstance(response, dict)]
+    if len(parts) < len(responses) or len(parts) == 1:
+        return next((response for response in responses if isinstance(response, str)), responses[0])
+    whole = next((part for part in parts if part.get("error_code")), parts[0])
+    return {name: [each for part in parts for each in part[name]] if name in MERGED_LISTS else value for name, value in whole.items()}
+
+
+@dataclasses.dataclass(frozen=True)
+class Pending:
+    """A request that was sent, in parts if it concerns several brokers."""
+
+    api: str
+    version: int
+    connections: list[Connection]
+
+
+class Client:
+    """Belongs to one thread. `home` is the broker that gets the requests which any broker can serve. Its methods raise Unanswered and guard.Denied.
+
+    A request may have the fields of all versions, and gives its topics by name. Where a version has ids instead, the client looks them up,
+    and adds the names to the response."""
+
+    def __init__(self, cluster: ClusterInfo, guard: Guard, home: int) -> None:
+        self.cluster, self.guard, self.home = cluster, guard, home
+        self.versions: dict[str, int] = {}  # by API, the version to use instead of the newest
+        self._topics: dict[str | bytes, Topic] = {}  # by name and by id
+        self._leader = home  # of the last request that named a topic: the later requests of a fetch session may name none
+        self._coordinators: dict[tuple[int, str], int] = {}
+        self._connections: dict[tuple[str | None, int], Connection] = {}
+
+    def connection(self, name: str | None, node: int) -> Connection:
+        """Opens it again if the broker has closed it. The runner's own requests have the name None."""
+        known = self._connections.get((name, node))
+        if known is None or known.is_over:
+            if known:
+                known.close()
+            known = self._connections[name, node] = Connection(self.cluster.address(node), self.cluster.security, self.guard, self.cluster.timeout)
+        return known
+
+    def close(self) -> None:
+        while self._connections:
+            self._connections.popitem()[1].close()
+
+    def supports(self, api: str) -> bool:
+        """Whether the runner can use the API for its own requests."""
+        return api not in self.cluster.unanswered and bool(self.cluster.shared_versions(api))
+
+    def version_of(self, api: str) -> int:
+        """The version in which the API is sent."""
+        if not (shared := self.cluster.shared_versions(api)):
+            raise Unanswered(f"the broker does not support {api}")
+        return self.versions.get(api, shared[-1])
+
+    def send(self, api: str, body: Fields, node: int | None = None, connection: str | None = None, has_response: bool = True) -> Pending:
+        """Sends a request without waiting. The responses of one connection must be received in the order of its requests."""
+        version, body = self.version_of(api), copy.deepcopy(body)
+        for struct, name in structs_with_only_an_id(api_named(api).messages[0], version, body):
+            if "topic_id" not in struct:
+                struct["topic_id"] = self.topic(struct[name]).id
+        pending = Pending(api, version, [])
+        for target, part in self.route(api, version, body) if node is None else [(node, body)]:
+            pending.connections.append(self.connection(connection, target))
+            pending.connections[-1].send(api, version, part, has_response=has_response)
+        return pending
+
+    def receive(self, pending: Pending) -> Fields:
+        deadline = time.monotonic() + self.cluster.timeout
+        responses = [connection.receive(deadline) for connection in pending.connections]
+        if NONE_YET in responses:  # a late response would be taken for that of the next request
+            for key in [key for key, connection in self._connections.items() if connection in pending.connections]:
+                self._connections.pop(key).close()
+        response = merged(responses)
+        if isinstance(response, str):
+            raise Unanswered(f"no response to {pending.api} within {self.cluster.timeout:g} s" if response == NONE_YET else
+                             f"the response to {pending.api} is '{response}'")
+        for struct, name in structs_with_only_an_id(api_named(pending.api).messages[1], pending.version, response):
+            if struct["topic_id"] in self._topics:
+                struct[name] = self._topics[struct["topic_id"]].name
+        return response
+
+    def ask(self, api: str, body: Fields, node: int | None = None, connection: str | None = None) -> Fields:
+        """Sends a request once, and returns the response."""
+        return self.receive(self.send(api, body, node, connection))
+
+    def call(self, api: str, body: Fields, node: int | None = None, connection: str | None = None) -> Fields:
+        """Like a client library, it repeats the request after a transient error, until the timeout. Partitions that have their result are not repeated."""
+        finished: list[Response] = []
+        for attempt, _ in enumerate(polls(self.cluster.timeout)):
+            if attempt:
+                self._refresh(api, body)
+            response = self.ask(api, body, node, connection)
+            if not codes_in(response) & TRANSIENT:
+                break
+            if api in BY_LEADER:
+                repeats = {key: each["error_code"] in TRANSIENT for key, each in partitions_of(api, response).items()}
+                bodies, responses = (split(lists, message, lambda topic, index, repeats=repeats: repeats.get((topic, index)))  # type: ignore[misc]
+                                     for lists, message in zip(BY_LEADER[api], (body, response)))
+                if True in bodies and False in responses:
+                    finished.append(responses[False])
+                    body, response = bodies[True], responses[True]
+        whole = merged([response, *finished])
+        assert isinstance(whole, dict)
+        return whole
+
+    def topic(self, name: str) -> Topic:
+        """Waits until the topic exists and each of its partitions has a leader."""
+        def is_ready(response: Fields) -> bool:
+            return not codes_in(response) & PARTITION_NOT_READY and -1 not in values_of(response, "leader_id")
+
+        if name not in self._topics:
+            response = self.ask_until("a topic and its leaders", is_ready, "metadata", {"topics": [{"name": name}], "allow_auto_topic_creation": False})
+            self.learn(response)
+            if name not in self._topics:
+                raise Unanswered(f"metadata has no partitions of a topic: {name_of(max(codes_in(response), default=0))}")
+        return self._topics[name]
+
+    def learn(self, metadata: Fields) -> None:
+        """Takes the ids and the leaders from a Metadata response."""
+        for each in (topic for topic in metadata["topics"] if topic["partitions"]):
+            leaders = {partition["partition_index"]: partition["leader_id"] for partition in each["partitions"]}
+            if not set(leaders.values()) <= {-1, *self.cluster.brokers}:
+                raise Unanswered("metadata names a leader that is not among the brokers")
+            topic = Topic(each["name"], each.get("topic_id", bytes(16)), leaders)
+            self._topics |= dict.fromkeys([topic.name, *[topic.id] * any(topic.id)], topic)
+
+    def forget(self, name: str) -> None:
+        """For a topic that has grown or was deleted."""
+        self._topics.pop(name, None)
+
+    def ask_until(self, what: str, holds: Callable[[Fields], object], api: str, body: Fields, node: int | None = None) -> Fields:
+        for _ in polls(self.cluster.timeout):
+            response = self.ask(api, body, node)
+            if holds(response):
+                return response
+        raise Unanswered(f"timed out after {self.cluster.timeout:g} s waiting for {what}")
+
+    def route(self, api: str, version: int, body: Fields | bytes) -> list[tuple[int, Any]]:
+        """The brokers that get a request, each with its part."""
+        if isinstance(body, bytes):
+            return [(self.home, body)]
+        if api in KEY_LISTS and version >= KEY_LISTS[api][0]:
+            _, key_type, field = KEY_LISTS[api]
+            parts: dict[int, list[Any]] = {}
+            for element in body.get(field, []):
+                key = element if isinstance(element, str) else element["group_id" if key_type == GROUP_KEY else "transactional_id"]
+                parts.setdefault(self.coordinator(key_type, key), []).append(element)
+            return [(node, {**body, field: elements}) for node, elements in parts.items()] or [(self.home, body)]
+        if api in TO_EVERY_BROKER:
+            return [(node, body) for node in self.cluster.brokers]
+        if api in BY_LEADER and len(by_leader := split(BY_LEADER[api][0], body, self._leader_of)) > 1 and None not in by_leader:
+            return [(node, part) for node, part in by_leader.items() if node is not None]
+        return [(self._single_target(api, body), body)]
+
+    def _leader_of(self, topic: str | bytes, index: int) -> int | None:
+        leader = self._topics[topic].leaders.get(index) if topic in self._topics else None
+        return leader if leader in self.cluster.brokers else None
+
+    def _refresh(self, api: str, body: Fields) -> None:
+        self._coordinators.clear()
+        if api in BY_LEADER and (known := {self._topics[each].name for each in values_of(body, "name", "topic", "topic_id") if each in self._topics}):
+            self.learn(self.ask("metadata", {"topics": [{"name": name} for name in sorted(known)], "allow_auto_topic_creation": False}))
+
+    def _single_target(self, api: str, body: Fields) -> int:
+        if api in KEY_FIELDS and body.get(KEY_FIELDS[api][1]) is not None:
+            return self.coordinator(KEY_FIELDS[api][0], body[KEY_FIELDS[api][1]])
+        if "share_group_state" in api:
+            topic = body["topics"][0]
+            return self.coordinator(SHARE_KEY, f"{body['group_id']}:{uuid_text(topic['topic_id'])}:{topic['partitions'][0]['partition']}")
+        if api in TO_ONE_LEADER:
+            of_partitions = list(split(BY_LEADER[api][0], body, self._leader_of)) if api in BY_LEADER else []
+            of_topics = [self._leader_of(topic, 0) for topic in values_of(body, "name", "topic", "topic_id")]
+            self._leader = next((node for node in (*of_partitions, *of_topics) if node is not None), self._leader)
+            return self._leader
+        return self.cluster.controller if api in TO_CONTROLLER else self.home
+
+    def coordinator(self, key_type: int, key: str) -> int:
+        """If the broker refuses to name one, the request itself will show the error."""
+        def is_ready(response: Fields) -> bool:
+            return not codes_in(response) & COORDINATOR_NOT_READY
+
+        if (key_type, key) not in self._coordinators:
+            found = self.ask_until("a coordinator", is_ready, "find_coordinator", {"key": key, "key_type": key_type, "coordinator_keys": [key]}, self.home)
+            node = next(values_of(found, "node_id"), -1)
+            if node not in self.cluster.brokers or codes_in(found) != {0}:
+                node = self.home
+            elif key_type in PROBES and self.supports(PROBES[key_type][0]):
+                self.ask_until("a coordinator to load its state", is_ready, PROBES[key_type][0], {PROBES[key_type][1]: [key]}, node)
+            self._coordinators[key_type, key] = node
+        return self._coordinators[key_type, key]

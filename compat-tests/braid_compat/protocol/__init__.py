@@ -1,0 +1,1 @@
+"""Kafka's messages and record batches as Python values. Nothing here does I/O."""

@@ -1,0 +1,121 @@
+"""Runs many scenarios on one cluster, and leaves nothing of them behind."""
+
+import concurrent.futures
+import dataclasses
+import threading
+import time
+from collections.abc import Callable, Iterator, Sequence
+from typing import TypeVar
+
+from braid_compat.checks import running
+from braid_compat.checks.scenario import Check
+from braid_compat.client import cleanup
+from braid_compat.client.cluster_info import ClusterInfo
+from braid_compat.client.connection import Unanswered
+from braid_compat.client.discovery import is_alive
+from braid_compat.results import DIFFERS, STRICT, Interrupted, Result, Run
+from braid_compat.selection import Scenario
+from braid_compat.strict import catalog, recordings
+from braid_compat.strict.comparing import ExpectedDifferences
+from braid_compat.strict.replay import replay
+
+Played = TypeVar("Played", bound=Scenario)
+Outcome = TypeVar("Outcome")
+BROKER_LOST = "a broker has stopped responding"
+
+
+def run_each(chosen: Sequence[Played], play: Callable[[Played], Outcome], jobs: int, stop: threading.Event) -> Iterator[tuple[Played, Outcome]]:
+    """Yields the outcomes as they come. Once `stop` is set, it waits only for the running scenarios.
+
+    The strict scenarios run after the others, and the cluster-wide ones last and alone. Those with transactions do not run beside each other, because
+    Kafka verifies concurrent writes in one batch, and may then give an old client the error code of a new one."""
+    def unless_stopped(scenario: Played) -> Outcome:
+        if stop.is_set():
+            raise Interrupted
+        return play(scenario)
+
+    for is_strict, is_cluster_wide in ((False, False), (True, False), (True, True)):
+        with concurrent.futures.ThreadPoolExecutor(1) as serial, concurrent.futures.ThreadPoolExecutor(max(jobs - 1, 1)) as parallel:
+            futures = {(serial if is_cluster_wide or each.ends_transactions or jobs == 1 else parallel).submit(unless_stopped, each): each
+                       for each in chosen if (each.level == STRICT, each.is_cluster_wide) == (is_strict, is_cluster_wide)}
+            try:
+                for future in concurrent.futures.as_completed(futures):
+                    if not isinstance(future.exception(), Interrupted):
+                        yield futures[future], future.result()
+            except BaseException:
+                stop.set()
+                raise
+
+
+def leftovers(cluster: ClusterInfo, prefix: str) -> str:
+    """Removes everything with the prefix. Returns a sentence if some of it may be left."""
+    try:
+        left = cleanup.sweep(cluster, prefix)
+        problem = f"{len(left)} resources could not be removed, such as {left[0]}" if left else ""
+    except Unanswered as reason:
+        problem = f"The final cleanup failed: {reason}"
+    return problem and f"{problem}. To try again, add --clean-up {prefix} to the command."
+
+
+class Runner:
+    """One run. Setting `stop` ends it early, after its cleanup."""
+
+    def __init__(self, cluster: ClusterInfo, known: ExpectedDifferences, stop: threading.Event, fails_on_strict: bool = True) -> None:
+        self._cluster, self._known, self._stop, self._fails_on_strict = cluster, known, stop, fails_on_strict
+        self._recorded: dict[str, recordings.Recording] = {}
+        self._absences: dict[str, str] = {}  # by feature
+        self._probing = {name: threading.Lock() for name in running.all_features()}
+        self._is_lost = False
+        self.is_complete = True  # whether the brokers have responded to the end, and nothing is left on them
+
+    def run(self, target: str, chosen: Sequence[Scenario], jobs: int, on_result: Callable[[Result], None]) -> Run:
+        begin, results, notices = time.monotonic(), {}, []
+        self._recorded = recordings.load([each for each in chosen if isinstance(each, catalog.Scenario)])
+        try:
+            for scenario, result in run_each(chosen, self._play, jobs, self._stop):
+                results[scenario.name] = self._labelled(scenario, result)
+                on_result(results[scenario.name])
+        finally:
+            problem = "" if self._cluster.is_temporary else leftovers(self._cluster, self._cluster.prefix)
+        self.is_complete = not problem and not self._is_lost and self._cluster.unanswered.keys().isdisjoint(cleanup.DELETIONS)
+        if self._is_lost:
+            notices.append("A broker stopped responding during the run, so some differences may have no other cause.")
+        notices += [f"The runner did without {api}, which failed before the first scenario: {reason}." for api, reason in self._cluster.unanswered.items()]
+        if left_out := sum(count for each in results.values() if each.level == STRICT for count in each.left_out.values()):
+            notices.append(f"{left_out} requests were left out, because they are unsafe on a cluster in use or the broker lacks their version.")
+        if self._cluster.hides_settings and self._recorded:
+            notices.append("The broker's settings could not be read, so a difference may be caused by one that is not Kafka's default.")
+        ordered = [results.get(each.name) or self._labelled(each, Result(each.name, each.feature, "the run was interrupted")) for each in chosen]
+        return Run(target, self._cluster.prefix, time.monotonic() - begin, ordered, notices + [problem] * bool(problem))
+
+    def _play(self, scenario: Scenario) -> Result:
+        if self._is_lost and not is_alive(self._cluster, briefly=True):
+            return Result(scenario.name, scenario.feature, BROKER_LOST)
+        if absence := self._absence(scenario):
+            return Result(scenario.name, scenario.feature, absence=absence)
+        result = running.play(scenario, self._cluster, self._stop) if isinstance(scenario, Check) else self._replay(scenario)
+        if self._stop.is_set():  # Ctrl-C also stops the temporary broker
+            raise Interrupted
+        is_unanswered = any(each.verdict == DIFFERS and isinstance(finding.broker, str) for finding in result.findings for each in finding.differences)
+        if is_unanswered and not is_alive(self._cluster):
+            self._is_lost = True
+        return result
+
+    def _replay(self, scenario: catalog.Scenario) -> Result:
+        result = replay(scenario, self._recorded.get(scenario.name), self._cluster, self._known, self._stop)
+        if result.differs and scenario.name in catalog.TIMED:
+            result = replay(scenario, self._recorded.get(scenario.name), self._cluster, self._known, self._stop)
+        return result
+
+    def _absence(self, scenario: Scenario) -> str:
+        """Strict scenarios that can fail the run are played even without their feature, so that a table of known differences can name what is missing."""
+        if scenario.feature not in self._probing or (scenario.level == STRICT and self._fails_on_strict):
+            return ""
+        with self._probing[scenario.feature]:
+            if scenario.feature not in self._absences:
+                self._absences[scenario.feature] = running.absence_of(running.all_features()[scenario.feature], self._cluster, self._stop)
+            return self._absences[scenario.feature]
+
+    def _labelled(self, scenario: Scenario, result: Result) -> Result:
+        is_informational = scenario.level == STRICT and not self._fails_on_strict
+        return dataclasses.replace(result, level=scenario.level, impact=scenario.impact, is_informational=is_informational)

@@ -1,0 +1,1 @@
+"""The strict level: every response is compared with a recording of Apache Kafka."""

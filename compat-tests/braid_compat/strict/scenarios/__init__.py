@@ -1,0 +1,1 @@
+"""Each module has a dictionary SCENARIOS, from a name to its steps."""
