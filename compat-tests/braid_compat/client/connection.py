@@ -51,6 +51,14 @@ def encode(api: str, version: int, body: Fields | bytes) -> bytes:
     return body if isinstance(body, bytes) else codecs(api, version)[0].write_struct(api_named(api).messages[0].fields, body)
 
 
+def request_frame(api: str, version: int, body: Fields | bytes, correlation_id: int, client_id: bytes | None) -> bytes:
+    """A whole request, from its size on."""
+    header = struct.pack(">hhih", api_named(api).key, version, correlation_id, -1 if client_id is None else len(client_id)) + (client_id or b"")
+    header += b"\0" if codecs(api, version)[0].flexible else b""
+    encoded = encode(api, version, body)
+    return struct.pack(">i", len(header) + len(encoded)) + header + encoded
+
+
 def decode(api: str, version: int, frame: bytes) -> Response:
     """`frame` begins after the correlation id."""
     message, source = api_named(api).messages[1], io.BytesIO(frame)
@@ -97,19 +105,22 @@ class Connection:
         """Whether it has ended, and no response is due."""
         return self._ended and not self._due
 
-    def send(self, api: str, version: int, body: Fields | bytes, client_id: str = CLIENT_ID, has_response: bool = True) -> None:
+    @property
+    def is_busy(self) -> bool:
+        """Whether a response is due."""
+        return bool(self._due)
+
+    def send(self, api: str, version: int, body: Fields | bytes, client_id: str | None = CLIENT_ID, has_response: bool = True) -> None:
         """Raises guard.Denied."""
         encoded = encode(api, version, body)
         self._guard.check(api, version, encoded)
         self._correlation_id += 1
-        name = client_id.encode()
-        header = struct.pack(">hhih", api_named(api).key, version, self._correlation_id, len(name)) + name
-        header += b"\0" if codecs(api, version)[0].flexible else b""
+        frame = request_frame(api, version, encoded, self._correlation_id, None if client_id is None else client_id.encode())
         if has_response:
             self._due.append((api, version, self._correlation_id))
         try:
             self._socket.settimeout(self._timeout)
-            self._socket.sendall(struct.pack(">i", len(header) + len(encoded)) + header + encoded)
+            self._socket.sendall(frame)
         except OSError:
             self._ended = True  # earlier requests may still have their responses
 

@@ -3,10 +3,12 @@
 Omitted fields take their defaults, and fields that the version lacks are ignored. UUIDs, bytes and records are `bytes`.
 Tagged fields are decoded but not sent."""
 
+from __future__ import annotations
+
 import base64
 import io
 import struct
-from typing import Any
+from typing import Any, NamedTuple
 
 from braid_compat.protocol.schemas import Field, Message
 
@@ -54,22 +56,33 @@ def read_fixed(source: io.BytesIO, form: str) -> Any:
     return struct.unpack(form, source.read(struct.calcsize(form)))[0]
 
 
+class _Layout(NamedTuple):
+    """What a codec needs of a struct in its version."""
+
+    names: frozenset[str]  # of all versions
+    untagged: list[tuple[Field, Any, struct.Struct | None]]  # each with its default, and its format if it has a fixed size
+
+
 class Codec:
     """One message in one version."""
 
     def __init__(self, message: Message, version: int) -> None:
         self.structs, self.version, self.flexible = message.structs, version, version in message.flexible
-        self._untagged: dict[int, list[Field]] = {}  # by the identity of a struct's fields
+        self._layouts: dict[int, _Layout] = {}  # by the identity of a struct's fields
 
-    def untagged(self, fields: list[Field]) -> list[Field]:
-        if id(fields) not in self._untagged:
-            self._untagged[id(fields)] = [field for field in fields if self.version in field.versions and self.version not in field.tagged]
-        return self._untagged[id(fields)]
+    def _layout(self, fields: list[Field]) -> _Layout:
+        if id(fields) not in self._layouts:
+            untagged = [(field, default_of(field), struct.Struct(FORMATS[field.type]) if field.type in FORMATS and not field.is_array else None)
+                        for field in fields if self.version in field.versions and self.version not in field.tagged]
+            self._layouts[id(fields)] = _Layout(frozenset(field.name for field in fields), untagged)
+        return self._layouts[id(fields)]
 
     def write_struct(self, fields: list[Field], values: Fields) -> bytes:
-        if unknown := set(values) - {field.name for field in fields}:
-            raise KeyError(f"unknown fields: {sorted(unknown)}")
-        encoded = (self.write(field, values.get(field.name, default_of(field)), field.is_array) for field in self.untagged(fields))
+        names, untagged = self._layout(fields)
+        if not names.issuperset(values):
+            raise KeyError(f"unknown fields: {sorted(set(values) - names)}")
+        encoded = [fixed.pack(values.get(field.name, default)) if fixed else self.write(field, values.get(field.name, default), field.is_array)
+                   for field, default, fixed in untagged]
         return b"".join(encoded) + (b"\0" if self.flexible else b"")
 
     def write(self, field: Field, value: Any, as_array: bool) -> bytes:
@@ -88,7 +101,8 @@ class Codec:
         return write_varint(length + 1) if self.flexible else struct.pack(form, length)
 
     def read_struct(self, fields: list[Field], source: io.BytesIO) -> Fields:
-        values = {field.name: self.read(field, source, field.is_array) for field in self.untagged(fields)}
+        values = {field.name: fixed.unpack(source.read(fixed.size))[0] if fixed else self.read(field, source, field.is_array)
+                  for field, _, fixed in self._layout(fields).untagged}
         for _ in range(read_varint(source) if self.flexible else 0):
             tag, data = read_varint(source), read_exactly(source, read_varint(source))
             values |= {field.name: self.read(field, io.BytesIO(data), field.is_array) for field in fields if field.tag == tag}

@@ -61,10 +61,15 @@ def _encode_record(record: Record, offset_delta: int, base_timestamp: int) -> by
                             varint(len(record.headers)), headers)))
 
 
+def encode_records(records: Sequence[Record]) -> bytes:
+    """The body of a batch before its compression."""
+    return b"".join(_encode_record(record, index, records[0].timestamp) for index, record in enumerate(records))
+
+
 def encode_batch(records: Sequence[Record], codec: str = "none", *, producer_id: int = -1, producer_epoch: int = -1, base_sequence: int = -1,
                  attributes: int = 0, base_offset: int = 0, leader_epoch: int = -1) -> bytes:
     """`codec` is a key of compression.CODECS. The records get consecutive offsets."""
-    body = compress(codec, b"".join(_encode_record(record, index, records[0].timestamp) for index, record in enumerate(records)))
+    body = compress(codec, encode_records(records))
     covered = struct.pack(">hiqqqhii", attributes & ~CODEC_BITS | CODECS[codec], len(records) - 1, records[0].timestamp,
                           max(record.timestamp for record in records), producer_id, producer_epoch, base_sequence, len(records)) + body
     return struct.pack(">qiibI", base_offset, CRC_END - LENGTH_END + len(covered), leader_epoch, 2, crc32c(covered)) + covered
@@ -91,13 +96,13 @@ def _decode_record(source: io.BytesIO, base_offset: int, base_timestamp: int, ap
     return Record(key, value, headers, timestamp if append_time is None else append_time, offset)
 
 
-def decode_batch(data: bytes) -> Batch:
-    """Raises CorruptBatch or compression.MissingLibrary."""
+def decode_batch(data: bytes, checks_crc: bool = True) -> Batch:
+    """Raises CorruptBatch or compression.MissingLibrary. The checksum takes most of the time for large records."""
     try:
         base, _, leader_epoch, magic, crc, attributes, last_delta, first_ms, max_ms, producer, epoch, sequence, count = HEADER.unpack_from(data)
         if magic != 2:
             raise ValueError(f"its magic byte is {magic}")
-        if crc != crc32c(data[CRC_END:]):
+        if checks_crc and crc != crc32c(data[CRC_END:]):
             raise ValueError("its checksum is wrong")
         source = io.BytesIO(decompress(attributes & CODEC_BITS, data[HEADER.size:]))
         records = [_decode_record(source, base, first_ms, max_ms if attributes & LOG_APPEND_TIME else None) for _ in range(count)]
