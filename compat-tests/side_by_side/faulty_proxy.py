@@ -1,12 +1,14 @@
-"""A proxy in front of a test's broker. It keeps every request, and can drop the requests or spoil the responses of chosen APIs."""
+"""A proxy in front of a test's broker. It keeps every request, and can drop the requests, spoil the responses or rewrite the messages of chosen APIs."""
 
 import contextlib
 import socket
 import struct
 import threading
+import traceback
 from collections.abc import Callable, Iterable, Iterator
 
 from braid_compat.protocol.schemas import api_named
+from proxied_call import Call, Rewriter
 
 # Takes a response from its correlation id on, and returns the bytes to send instead, or None to close the connection.
 Fault = Callable[[bytes], bytes | None]
@@ -24,9 +26,13 @@ def _read_frame(source: socket.socket) -> bytes:
 
 
 class FaultyProxy:
-    """Listens on `port` at once. Set `target` to the broker's port before the first connection."""
+    """Listens on `port` at once. Set `target` to the broker's port before the first connection.
 
-    def __init__(self) -> None:
+    With a `rewriter`, it serves each connection's requests one at a time, as Kafka does, and spoil() and drop() have no effect."""
+
+    def __init__(self, rewriter: Rewriter | None = None) -> None:
+        self._rewriter = rewriter
+        self.errors: list[str] = []  # the tracebacks of the rewriter's own bugs, which a client sees as closed connections
         self._listener = socket.create_server(("127.0.0.1", 0))
         self.port, self.target = self._listener.getsockname()[1], 0
         self.requests: list[bytes] = []
@@ -55,6 +61,9 @@ class FaultyProxy:
         with client, contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", self.target)) as broker:
             for each in (client, broker):
                 each.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            if self._rewriter:
+                self._rewrite(client, broker, self._rewriter)
+                return
             responder = threading.Thread(target=self._respond, args=(broker, client, keys), daemon=True)
             responder.start()
             with contextlib.suppress(OSError):
@@ -66,6 +75,23 @@ class FaultyProxy:
                     broker.sendall(framed(request))
             broker.shutdown(socket.SHUT_RDWR)
             responder.join()
+
+    def _rewrite(self, client: socket.socket, broker: socket.socket, rewriter: Rewriter) -> None:
+        def exchange(request: bytes, has_response: bool) -> bytes:
+            broker.sendall(framed(request))
+            return _read_frame(broker) if has_response else b""
+
+        while request := _read_frame(client):
+            self.requests.append(request)
+            try:
+                response = rewriter.serve(Call(request, exchange))
+            except OSError:
+                raise
+            except Exception:
+                self.errors.append(traceback.format_exc())
+                return
+            if response:
+                client.sendall(framed(response))
 
     def _respond(self, broker: socket.socket, client: socket.socket, keys: dict[bytes, int]) -> None:
         with contextlib.suppress(OSError):
