@@ -6,14 +6,15 @@ import contextlib
 import dataclasses
 import secrets
 import threading
+import time
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, TypeVar
 
 from braid_compat.client.cleanup import remove
 from braid_compat.client.cluster_info import ClusterInfo
-from braid_compat.client.connection import Unanswered
+from braid_compat.client.connection import NONE_YET, Unanswered
 from braid_compat.client.guard import Guard
-from braid_compat.client.routing import Client, Pending, polls
+from braid_compat.client.routing import Client, polls
 from braid_compat.protocol.codec import Fields
 from braid_compat.protocol.errors import NOT_AUTHORIZED, REFUSED_BY_SETTING, codes_in, name_of
 from braid_compat.results import Interrupted, NotRun
@@ -69,9 +70,13 @@ class Context:
 
     def __exit__(self, *_: object) -> None:
         self.client.close()
-        self.client.versions.clear()
+        self.client.versions = {}
         with contextlib.closing(self.client):
             remove(self.client, self.client.guard.named, self.member_ids)
+
+    @property
+    def timeout_ms(self) -> int:
+        return int(self.cluster.timeout * 1000)
 
     def name(self, kind: str) -> str:
         """A new name for a topic, a group or another resource."""
@@ -86,7 +91,7 @@ class Context:
 
     def call(self, api: str, /, node: int | None = None, connection: str | None = None, **body: Any) -> Fields:
         """Repeats the request after transient errors, as a client library does."""
-        return self._exchange(api, body, lambda: self.client.call(api, body, node, connection))
+        return self._finish(self._begin(api, body), self.client.call(api, body, node, connection))
 
     def ask(self, api: str, /, node: int | None = None, connection: str | None = None, **body: Any) -> Fields:
         """Sends the request once."""
@@ -94,9 +99,32 @@ class Context:
 
     def send(self, api: str, /, node: int | None = None, connection: str | None = None, **body: Any) -> Callable[[], Fields]:
         """Sends the request once, and returns a function that waits for the response."""
+        exchange, pending = self._begin(api, body), self.client.send(api, body, node, connection)
+
+        def receive() -> Fields:
+            self.last = exchange
+            return self._finish(exchange, self.client.receive(pending))
+
+        return receive
+
+    def start(self, api: str, /, connection: str, **body: Any) -> Callable[[], Fields | None]:
+        """As send() for a request to one broker, but the function returns None at once while the broker holds the response back."""
+        exchange, (link,) = self._begin(api, body), self.client.send(api, body, None, connection).connections
+
+        def poll() -> Fields | None:
+            if (response := link.receive(time.monotonic())) == NONE_YET:
+                return None
+            if isinstance(response, str):
+                self.last = exchange
+                raise Unanswered(f"the response to {api} is '{response}'")
+            return self._finish(exchange, response)
+
+        return poll
+
+    def post(self, api: str, /, connection: str | None = None, **body: Any) -> None:
+        """Sends a request that has no response."""
         self._begin(api, body)
-        pending: Pending = self.client.send(api, body, node, connection)
-        return lambda: self._exchange(api, body, lambda: self.client.receive(pending))
+        self.client.send(api, body, None, connection, has_response=False)
 
     def expect(self, what: str, actual: Any, expected: Any) -> None:
         if actual != expected:
@@ -145,25 +173,40 @@ class Context:
             self.client.version_of(api)
         offered = {api: self.cluster.shared_versions(api) for api in apis}
         chosen = {api: [each for each in versions if each >= (lowest or {}).get(api, 0)] or versions[-1:] for api, versions in offered.items()}
-        rounds, before = max(map(len, chosen.values())), dict(self.client.versions)
+        rounds = max(map(len, chosen.values()))
         for number in range(rounds):
-            self.client.versions.update({api: versions[number * len(versions) // rounds] for api, versions in chosen.items()})
-            yield
-        self.client.versions = before
+            with self.in_versions({api: versions[number * len(versions) // rounds] for api, versions in chosen.items()}):
+                yield
 
-    def _begin(self, api: str, body: Fields) -> None:
+    @contextlib.contextmanager
+    def in_versions(self, versions: Mapping[str, int]) -> Iterator[None]:
+        before = self.client.versions
+        self.client.versions = {**before, **versions}
+        try:
+            yield
+        finally:
+            self.client.versions = before
+
+    def require_version(self, api: str, lowest: int) -> None:
+        """Raises NotSupported on a broker whose versions are too old to express the scenario."""
+        if self.client.version_of(api) < lowest:
+            raise NotSupported(f"the broker does not list version {lowest} of {api}")
+
+    def _begin(self, api: str, body: Fields) -> Exchange:
         if self._stop.is_set():
             raise Interrupted
         self.last = Exchange(api, -1, body)  # version_of() raises if the broker lacks the API
         self.last = Exchange(api, self.client.version_of(api), body)
+        return self.last
 
-    def _exchange(self, api: str, body: Fields, respond: Callable[[], Fields]) -> Fields:
-        self._begin(api, body)
-        response = respond()
-        self.last = dataclasses.replace(self.last, response=response)
+    def _finish(self, exchange: Exchange, response: Fields) -> Fields:
+        api, codes = exchange.api, codes_in(response)
+        self.last = dataclasses.replace(exchange, response=response)
         self.response_count += 1
-        if self.cluster.may_have_authorizer and (denied := codes_in(response) & NOT_AUTHORIZED):
+        if self.cluster.may_have_authorizer and (denied := codes & NOT_AUTHORIZED):
             raise NotRun(f"a right is missing: {api} got {name_of(min(denied))}")
-        if not self.cluster.is_temporary and (refused := codes_in(response) & REFUSED_BY_SETTING):
+        if not self.cluster.is_temporary and (refused := codes & REFUSED_BY_SETTING):
             raise NotRun(f"the cluster does not permit it: {api} got {name_of(min(refused))}")
+        throttle_ms = response.get("throttle_time_ms", 0)  # a client sends nothing for this long
+        self.require(throttle_ms <= self.cluster.timeout * 1000, "throttle_time_ms", throttle_ms, "less than the timeout")
         return response

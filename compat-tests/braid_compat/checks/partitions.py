@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import itertools
 from collections.abc import Mapping, Sequence
+from typing import TypeVar
 
 from braid_compat.checks.context import Context, Failure
 from braid_compat.client.routing import polls
@@ -13,6 +14,7 @@ from braid_compat.protocol.codec import Fields
 from braid_compat.protocol.records import ABORT_KEY, CONTROL, TRANSACTIONAL, Record, decode_batches, encode_batch
 
 Partition = tuple[str, int]
+Entry = TypeVar("Entry")
 EARLIEST, LATEST = -2, -1
 PARTITION_BYTES, FETCH_BYTES, FETCH_WAIT_MS = 1 << 20, 50 << 20, 500  # the defaults of Kafka's consumer
 _numbers = itertools.count()
@@ -23,10 +25,22 @@ def some_records(count: int) -> list[Record]:
     return [Record(b"key-%d" % number, b"value-%d" % number) for number in itertools.islice(_numbers, count)]
 
 
+def by_topic(entries: Mapping[Partition, Entry]) -> dict[str, list[tuple[int, Entry]]]:
+    """The indexes and entries of each topic, as requests nest them."""
+    topics: dict[str, list[tuple[int, Entry]]] = {}
+    for (topic, index), entry in entries.items():
+        topics.setdefault(topic, []).append((index, entry))
+    return topics
+
+
 def produce_body(context: Context, batches: Mapping[Partition, bytes], acks: int = -1, transactional_id: str | None = None) -> Fields:
-    topics = [{"name": name, "partition_data": [{"index": index, "records": batch} for (topic, index), batch in batches.items() if topic == name]}
-              for name in dict.fromkeys(topic for topic, _ in batches)]
-    return {"transactional_id": transactional_id, "acks": acks, "timeout_ms": int(context.cluster.timeout * 1000), "topic_data": topics}
+    topics = [{"name": name, "partition_data": [{"index": index, "records": batch} for index, batch in own]} for name, own in by_topic(batches).items()]
+    return {"transactional_id": transactional_id, "acks": acks, "timeout_ms": context.timeout_ms, "topic_data": topics}
+
+
+def produce(context: Context, partition: Partition, batch: bytes, acks: int = -1, connection: str | None = None) -> Fields:
+    """The partition's entry in the response, which may have an error."""
+    return partitions_of("produce", context.call("produce", connection=connection, **produce_body(context, {partition: batch}, acks)))[partition]
 
 
 def write(context: Context, partition: Partition, records: Sequence[Record], codec: str = "none") -> list[Record]:
@@ -35,21 +49,32 @@ def write(context: Context, partition: Partition, records: Sequence[Record], cod
     return at_offsets(records, partitions_of("produce", response)[partition]["base_offset"])
 
 
+def write_each(context: Context, records: Mapping[Partition, Sequence[Record]]) -> dict[Partition, list[Record]]:
+    """As write(), with one request for each leader."""
+    response = context.ok("produce", **produce_body(context, {partition: encode_batch(own) for partition, own in records.items()}))
+    return {partition: at_offsets(own, partitions_of("produce", response)[partition]["base_offset"]) for partition, own in records.items()}
+
+
 def at_offsets(records: Sequence[Record], first: int) -> list[Record]:
     return [dataclasses.replace(record, offset=offset) for offset, record in enumerate(records, first)]
 
 
+def list_offsets(context: Context, timestamps: Mapping[Partition, int], committed: bool = False, leader_epoch: int = -1) -> dict[Partition, Fields]:
+    topics = [{"name": name, "partitions": [{"partition_index": index, "timestamp": time, "current_leader_epoch": leader_epoch} for index, time in own]}
+              for name, own in by_topic(timestamps).items()]
+    return partitions_of("list_offsets", context.ok("list_offsets", replica_id=-1, isolation_level=int(committed), topics=topics, timeout_ms=context.timeout_ms))
+
+
 def list_offset(context: Context, partition: Partition, timestamp: int = LATEST, committed: bool = False) -> Fields:
     """The partition's entry in the response."""
-    topics = [{"name": partition[0], "partitions": [{"partition_index": partition[1], "timestamp": timestamp}]}]
-    response = context.ok("list_offsets", replica_id=-1, isolation_level=int(committed), topics=topics, timeout_ms=int(context.cluster.timeout * 1000))
-    return partitions_of("list_offsets", response)[partition]
+    return list_offsets(context, {partition: timestamp}, committed)[partition]
 
 
-def fetch_body(offsets: Mapping[Partition, int], committed: bool = False, partition_bytes: int = PARTITION_BYTES, **others: int) -> Fields:
-    topics = [{"topic": name, "partitions": [{"partition": index, "fetch_offset": offset, "partition_max_bytes": partition_bytes}
-                                             for (topic, index), offset in offsets.items() if topic == name]}
-              for name in dict.fromkeys(topic for topic, _ in offsets)]
+def fetch_body(offsets: Mapping[Partition, int], committed: bool = False, partition_bytes: int = PARTITION_BYTES, leader_epoch: int = -1,
+               **others: int) -> Fields:
+    common = {"partition_max_bytes": partition_bytes, "current_leader_epoch": leader_epoch}
+    topics = [{"topic": name, "partitions": [{"partition": index, "fetch_offset": offset, **common} for index, offset in own]}
+              for name, own in by_topic(offsets).items()]
     return {"replica_id": -1, "max_wait_ms": FETCH_WAIT_MS, "min_bytes": 1, "max_bytes": FETCH_BYTES, "isolation_level": int(committed), "topics": topics,
             **others}
 
@@ -93,7 +118,12 @@ def read(context: Context, partition: Partition, first: int = 0, end: int | None
 
 def expect_records(context: Context, actual: Sequence[Record], expected: Sequence[Record]) -> None:
     """Names the first field that differs."""
-    context.expect("offsets of the records", [each.offset for each in actual], [each.offset for each in expected])
     for read_back, written in zip(actual, expected):
-        for field in ("key", "value", "headers", "timestamp"):
-            context.expect(f"{field} of the record at offset {written.offset}", getattr(read_back, field), getattr(written, field))
+        for field in ("offset", "key", "value", "headers", "timestamp") if read_back != written else ():
+            context.expect(f"{field} of the record written at offset {written.offset}", getattr(read_back, field), getattr(written, field))
+    context.expect("number of records", len(actual), len(expected))
+
+
+def expect_log(context: Context, partition: Partition, written: Sequence[Record], committed: bool = False, **fetch: int) -> None:
+    """A consumer that begins at the first of these records must get them all, and no other."""
+    expect_records(context, read(context, partition, written[0].offset, written[-1].offset + 1, committed, **fetch), written)

@@ -5,12 +5,15 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from braid_compat.checks.context import Context
+from braid_compat.checks.partitions import LATEST, Partition, list_offsets
 from braid_compat.protocol.codec import Fields
 from braid_compat.results import NotRun
 
 REPLICAS_USUAL = 3
 # A scenario must not depend on the cluster's defaults for these. They are set only where the cluster reports another value.
-ASSUMED = {"cleanup.policy": ("log.cleanup.policy", "delete"), "message.timestamp.type": ("log.message.timestamp.type", "CreateTime")}
+ASSUMED = {"cleanup.policy": ("log.cleanup.policy", "delete"), "message.timestamp.type": ("log.message.timestamp.type", "CreateTime"),
+           "compression.type": ("compression.type", "producer"), "max.message.bytes": ("message.max.bytes", "1048588"),
+           "message.timestamp.before.max.ms": ("log.message.timestamp.before.max.ms", str(2**63 - 1))}
 
 
 def new_topic(context: Context, name: str, partitions: int = 1, configs: Mapping[str, object] | None = None) -> Fields:
@@ -33,18 +36,43 @@ def create_topic(context: Context, partitions: int = 1, configs: Mapping[str, ob
     require_deletion(context, "topics")
     name = context.name("topic")
     with context.set_up("creating a topic"):
-        context.ok("create_topics", topics=[new_topic(context, name, partitions, configs)], timeout_ms=int(context.cluster.timeout * 1000))
+        if context.cluster.shared_versions("create_topics"):
+            context.ok("create_topics", topics=[new_topic(context, name, partitions, configs)], timeout_ms=context.timeout_ms)
+        else:
+            partitions = _auto_create(context, name, partitions, configs)
         await_topic(context, name, partitions)
     return name
 
 
+def _auto_create(context: Context, name: str, partitions: int, configs: Mapping[str, object] | None) -> int:
+    """Returns the number of partitions, which may be higher than asked for."""
+    if configs:
+        raise NotRun("a topic cannot be configured without CreateTopics")
+    described, = context.ok("metadata", topics=[{"name": name}], allow_auto_topic_creation=True)["topics"]
+    if len(described["partitions"]) < partitions:
+        raise NotRun(f"a topic with {partitions} partitions cannot be created without CreateTopics")
+    return len(described["partitions"])
+
+
+def create_partitions(context: Context, count: int, configs: Mapping[str, object] | None = None) -> list[Partition]:
+    """As create_topic(), and returns the partitions."""
+    name = create_topic(context, count, configs)
+    return [(name, index) for index in range(count)]
+
+
+def describe_topic(context: Context, name: str, node: int | None = None) -> Fields:
+    """The topic's entry in a Metadata response."""
+    described: Fields
+    described, = context.ok("metadata", node=node, topics=[{"name": name}], allow_auto_topic_creation=False)["topics"]
+    return described
+
+
 def await_topic(context: Context, name: str, partitions: int) -> None:
     def is_known(node: int) -> None:
-        described, = context.ok("metadata", node=node, topics=[{"name": name}], allow_auto_topic_creation=False)["topics"]
-        context.expect("partitions", sorted(each["partition_index"] for each in described["partitions"]), list(range(partitions)))
+        context.expect("partitions", sorted(each["partition_index"] for each in describe_topic(context, name, node)["partitions"]), list(range(partitions)))
 
     for node in context.cluster.brokers:
         context.eventually(lambda node=node: is_known(node))  # type: ignore[misc]
     context.client.forget(name)
     context.client.topic(name)
-    context.ok("list_offsets", replica_id=-1, topics=[{"name": name, "partitions": [{"partition_index": each, "timestamp": -1} for each in range(partitions)]}])
+    list_offsets(context, {(name, index): LATEST for index in range(partitions)})
