@@ -8,7 +8,7 @@ from typing import Any
 CORE, FEATURES, STRICT = LEVELS = ("core", "features", "strict")
 # The verdicts of a scenario, from the best to the worst.
 SAME, HARMLESS, NOT_RUN, UNSUPPORTED, DIFFERS = VERDICTS = ("same", "differs harmlessly", "not run", "not supported", "differs")
-PASSES, FAILS = "passes", "fails"  # the core and a feature have one of these verdicts, or NOT_RUN or UNSUPPORTED
+PASSES, FAILS, PARTLY_RUN = "passes", "fails", "partly run"  # the core and a feature have one of these verdicts, or NOT_RUN or UNSUPPORTED
 
 
 class Interrupted(Exception):
@@ -79,10 +79,14 @@ class Result:
         return self.differs and not self.is_informational
 
 
-def verdict_of(results: list[Result]) -> str:
-    """Of the core or of a feature. It passes only if every scenario that the broker supports has run."""
+def verdict_of(results: list[Result], size: int = 0) -> str:
+    """Of the core or of a feature, which has `size` scenarios. It passes only if every one that the broker supports has run."""
     verdicts = {each.verdict for each in results}
-    return FAILS if DIFFERS in verdicts else NOT_RUN if NOT_RUN in verdicts else UNSUPPORTED if verdicts == {UNSUPPORTED} else PASSES
+    if DIFFERS in verdicts:
+        return FAILS
+    if SAME not in verdicts:
+        return UNSUPPORTED if verdicts == {UNSUPPORTED} else NOT_RUN
+    return PARTLY_RUN if NOT_RUN in verdicts or len(results) < size else PASSES
 
 
 @dataclasses.dataclass
@@ -92,6 +96,25 @@ class Run:
     seconds: float
     results: list[Result]
     notices: list[str]  # what limits the whole run
+    sizes: dict[str, dict[str, int]]  # by level and feature, the number of scenarios that the suite has, except for the strict ones
+    label: str
+    date: str  # of its start, in ISO 8601
+    is_selection: bool = False  # the user has chosen scenarios by name
+    is_lost: bool = False  # a broker has stopped responding
+    problem: str = ""  # a sentence that says why the run cannot count as a success, whatever its scenarios show
+
+    @property
+    def core_verdict(self) -> str:
+        return verdict_of(self.of_level(CORE), sum(self.sizes[CORE].values()))
+
+    @property
+    def judges_strict(self) -> bool:
+        return any(not each.is_informational for each in self.of_level(STRICT))
+
+    def verdicts(self, level: str) -> dict[str, str]:
+        """Of every part of the core, or of every feature, including those that were not selected."""
+        results = self.features(level)
+        return {name: verdict_of(results.get(name, []), size) for name, size in self.sizes[level].items()}
 
     def of_level(self, level: str) -> list[Result]:
         return [each for each in self.results if each.level == level]

@@ -13,7 +13,8 @@ from braid_compat.client import cleanup
 from braid_compat.client.cluster_info import ClusterInfo
 from braid_compat.client.connection import Unanswered
 from braid_compat.client.discovery import is_alive
-from braid_compat.results import DIFFERS, STRICT, Interrupted, Result, Run
+from braid_compat.limits import TIMED_OUT_SCENARIOS_MAX
+from braid_compat.results import CORE, DIFFERS, FEATURES, NOT_RUN, STRICT, Interrupted, Result, Run
 from braid_compat.selection import Scenario
 from braid_compat.strict import catalog, recordings
 from braid_compat.strict.comparing import ExpectedDifferences
@@ -21,7 +22,8 @@ from braid_compat.strict.replay import replay
 
 Played = TypeVar("Played", bound=Scenario)
 Outcome = TypeVar("Outcome")
-BROKER_LOST = "a broker has stopped responding"
+BROKER_LOST, INTERRUPTED = "a broker has stopped responding", "the run was interrupted"
+OVER_BUDGET = f"{TIMED_OUT_SCENARIOS_MAX} scenarios had already timed out; choose this one with --only"
 
 
 def run_each(chosen: Sequence[Played], play: Callable[[Played], Outcome], jobs: int, stop: threading.Event) -> Iterator[tuple[Played, Outcome]]:
@@ -65,28 +67,56 @@ class Runner:
         self._recorded: dict[str, recordings.Recording] = {}
         self._absences: dict[str, str] = {}  # by feature
         self._probing = {name: threading.Lock() for name in running.all_features()}
-        self._is_lost = False
+        self._timed_out: list[str] = []
+        self._is_lost = self._has_core_failed = False
         self.is_complete = True  # whether the brokers have responded to the end, and nothing is left on them
 
     def run(self, target: str, chosen: Sequence[Scenario], jobs: int, on_result: Callable[[Result], None]) -> Run:
-        begin, results, notices = time.monotonic(), {}, []
+        begin, date, results = time.monotonic(), time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()), {}
         self._recorded = recordings.load([each for each in chosen if isinstance(each, catalog.Scenario)])
         try:
-            for scenario, result in run_each(chosen, self._play, jobs, self._stop):
+            for scenario, result in run_each(chosen, self._play_within_budget, jobs, self._stop):
                 results[scenario.name] = self._labelled(scenario, result)
                 on_result(results[scenario.name])
         finally:
-            problem = "" if self._cluster.is_temporary else leftovers(self._cluster, self._cluster.prefix)
-        self.is_complete = not problem and not self._is_lost and self._cluster.unanswered.keys().isdisjoint(cleanup.DELETIONS)
-        if self._is_lost:
-            notices.append("A broker stopped responding during the run, so some differences may have no other cause.")
+            left = "" if self._cluster.is_temporary else leftovers(self._cluster, self._cluster.prefix)
+        self.is_complete = not left and not self._is_lost and self._cluster.unanswered.keys().isdisjoint(cleanup.DELETIONS)
+        ordered = [results.get(each.name) or self._labelled(each, Result(each.name, each.feature, INTERRUPTED)) for each in chosen]
+        sizes = {level: {name: len(each.checks) for name, each in running.all_features().items() if each.level == level} for level in (CORE, FEATURES)}
+        return Run(target, self._cluster.prefix, time.monotonic() - begin, ordered, self._notices(ordered) + [left] * bool(left), sizes, target, date,
+                   is_lost=self._is_lost, problem=self._problem(ordered, left))
+
+    def _notices(self, results: list[Result]) -> list[str]:
+        notices = ["A broker stopped responding during the run, so some differences may have no other cause."] * self._is_lost
         notices += [f"The runner did without {api}, which failed before the first scenario: {reason}." for api, reason in self._cluster.unanswered.items()]
-        if left_out := sum(count for each in results.values() if each.level == STRICT for count in each.left_out.values()):
+        if left_out := sum(count for each in results if each.level == STRICT for count in each.left_out.values()):
             notices.append(f"{left_out} requests were left out, because they are unsafe on a cluster in use or the broker lacks their version.")
         if self._cluster.hides_settings and self._recorded:
             notices.append("The broker's settings could not be read, so a difference may be caused by one that is not Kafka's default.")
-        ordered = [results.get(each.name) or self._labelled(each, Result(each.name, each.feature, "the run was interrupted")) for each in chosen]
-        return Run(target, self._cluster.prefix, time.monotonic() - begin, ordered, notices + [problem] * bool(problem))
+        return notices
+
+    def _problem(self, results: list[Result], left: str) -> str:
+        problems = {
+            "The run was interrupted.": self._stop.is_set(),
+            "A broker stopped responding.": self._is_lost,
+            "The cleanup is incomplete.": left,
+            "The broker fails at deletion requests.": not self.is_complete,
+            "The run ended early, because too many scenarios timed out.": any(each.obstacle == OVER_BUDGET and each.level != STRICT for each in results),
+            "No scenario could run.": all(each.verdict == NOT_RUN or each.absence for each in results)}
+        return next((sentence for sentence, holds in problems.items() if holds), "")
+
+    def _play_within_budget(self, scenario: Scenario) -> Result:
+        """After too many timeouts, it leaves out the rest. The core still runs until it has its verdict, and so do strict scenarios that count."""
+        is_needed = not self._has_core_failed if scenario.level == CORE else scenario.level == STRICT and self._fails_on_strict
+        if len(self._timed_out) >= TIMED_OUT_SCENARIOS_MAX and not is_needed:
+            return Result(scenario.name, scenario.feature, OVER_BUDGET)
+        begin = time.monotonic()
+        result = self._play(scenario)
+        if result.verdict in (DIFFERS, NOT_RUN) and time.monotonic() - begin >= self._cluster.timeout:
+            self._timed_out.append(scenario.name)
+        if scenario.level == CORE and result.differs:
+            self._has_core_failed = True
+        return result
 
     def _play(self, scenario: Scenario) -> Result:
         if self._is_lost and not is_alive(self._cluster, briefly=True):
@@ -96,8 +126,7 @@ class Runner:
         result = running.play(scenario, self._cluster, self._stop) if isinstance(scenario, Check) else self._replay(scenario)
         if self._stop.is_set():  # Ctrl-C also stops the temporary broker
             raise Interrupted
-        is_unanswered = any(each.verdict == DIFFERS and isinstance(finding.broker, str) for finding in result.findings for each in finding.differences)
-        if is_unanswered and not is_alive(self._cluster):
+        if result.verdict in (DIFFERS, NOT_RUN) and not is_alive(self._cluster):
             self._is_lost = True
         return result
 

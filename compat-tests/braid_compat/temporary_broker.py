@@ -4,6 +4,7 @@ import contextlib
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import tempfile
 from collections.abc import Iterator
@@ -27,9 +28,15 @@ SETTINGS = {
 READY = "Transitioning from RECOVERY to RUNNING"
 
 
+class NoProgram(Exception):
+    pass
+
+
 @contextlib.contextmanager
 def temporary_braid(program: str) -> Iterator[Address]:
-    """Raises Unanswered if it does not start. The variables that configure a broker are kept from it, since they may name a real one's files."""
+    """Raises NoProgram, or Unanswered if it does not start. Variables that configure a broker are kept from it, since they may name a real one's files."""
+    if not shutil.which(program):
+        raise NoProgram(f"give the broker to test with -b HOST:PORT; without it, the suite starts a temporary Braid, but the program {program} was not found")
     with tempfile.TemporaryDirectory(prefix="braid-compat-") as folder:
         log = pathlib.Path(folder, "broker.log")
         own = {"node.id": "1", "listeners": "PLAINTEXT://127.0.0.1:0", "http.listener": "", "log.dirs": f"{folder}/node-1/data"}

@@ -6,6 +6,7 @@ import collections
 import functools
 import io
 import socket
+import ssl
 import struct
 import time
 from typing import Any, Union
@@ -29,6 +30,29 @@ UNEXPECTED_RESPONSE = (ArithmeticError, AttributeError, LookupError, RuntimeErro
 
 class Unanswered(Exception):
     """The broker cannot be reached, or did not respond to a request that the runner itself needs."""
+
+
+class Unreachable(Unanswered):
+    """There is no TCP connection."""
+
+
+def address_text(address: Address) -> str:
+    return f"[{address[0]}]:{address[1]}" if ":" in address[0] else f"{address[0]}:{address[1]}"
+
+
+def _connected(address: Address, security: Security, timeout: float) -> socket.socket:
+    try:
+        plain = socket.create_connection(address, timeout)
+        plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    except (OSError, OverflowError, ValueError) as error:
+        cause = "its name cannot be resolved" if isinstance(error, socket.gaierror) else getattr(error, "strerror", None) or error
+        raise Unreachable(f"cannot connect to {address_text(address)}: {cause}") from None
+    try:
+        return security.tls.wrap_socket(plain, server_hostname=address[0]) if security.tls else plain
+    except (OSError, ValueError) as error:
+        plain.close()
+        remedy = "; check ssl.truststore.location and the host's name" * isinstance(error, ssl.SSLCertVerificationError)
+        raise Unanswered(f"the TLS handshake with {address_text(address)} failed: {error}{remedy}") from None
 
 
 class ResponseCodec(Codec):
@@ -87,18 +111,12 @@ class Connection:
         self._received = bytearray()
         self._correlation_id = 0
         self._ended = False
+        self._socket = _connected(address, security, timeout)
         try:
-            self._socket = socket.create_connection(address, timeout)
-            self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            if security.tls:
-                self._socket = security.tls.wrap_socket(self._socket, server_hostname=address[0])
-        except (OSError, OverflowError, ValueError) as error:
-            raise Unanswered(f"cannot connect to {address[0]}:{address[1]}: {error}") from None
-        try:
-            security.log_in(self._ask)
+            security.log_in(self.ask)
         except (LoginFailed, ValueError) as error:
             self.close()
-            raise Unanswered(f"cannot log in at {address[0]}:{address[1]}: {error}") from None
+            raise Unanswered(f"cannot log in at {address_text(address)}: {error}") from None
 
     @property
     def is_over(self) -> bool:
@@ -141,6 +159,11 @@ class Connection:
             self.close()
         return response
 
+    def ask(self, api: str, version: int, body: Fields) -> Response:
+        """For a connection on which no response is due."""
+        self.send(api, version, body)
+        return self.receive(time.monotonic() + self._timeout)
+
     def close(self) -> None:
         self._ended = True
         self._received.clear()
@@ -168,7 +191,3 @@ class Connection:
             self._received += data
             if time.monotonic() > deadline + self._timeout:  # a broker that trickles bytes cannot hold the scenario
                 return NONE_YET
-
-    def _ask(self, api: str, version: int, body: Fields) -> Any:
-        self.send(api, version, body)
-        return self.receive(time.monotonic() + self._timeout)

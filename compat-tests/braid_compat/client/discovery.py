@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 import dataclasses
+import itertools
 import secrets
-import time
 
 from braid_compat.client.cleanup import DELETE, DELETIONS, MARKER_KEY, OPEN_STATES
 from braid_compat.client.cluster_info import ClusterInfo
-from braid_compat.client.connection import NONE_YET, Address, Connection, Unanswered
+from braid_compat.client.connection import NONE_YET, Address, Connection, Unanswered, Unreachable, address_text
+from braid_compat.client.diagnosis import security_mismatch
 from braid_compat.client.guard import BROKER, GROUP, Guard
 from braid_compat.client.routing import Client
 from braid_compat.client.security import Security
-from braid_compat.limits import REVIVAL_SECONDS
+from braid_compat.limits import DIAGNOSIS_SECONDS, REVIVAL_SECONDS
 from braid_compat.protocol.codec import Fields
 from braid_compat.protocol.errors import NOT_AUTHORIZED, REFUSED_BY_SETTING, codes_in, name_of
 from braid_compat.protocol.schemas import API_KEYS
@@ -21,22 +22,25 @@ DELETE_RIGHT = 1 << 6
 SOFTWARE = {"client_software_name": "braid-compat", "client_software_version": "1"}
 
 
-def new_prefix() -> str:
-    return f"braid-compat-{secrets.token_hex(4)}-"
+class BadListener(Unanswered):
+    """The address that a broker advertises does not lead to it."""
+
+
+def new_prefix(user_prefix: str = "") -> str:
+    return f"{user_prefix}braid-compat-{secrets.token_hex(4)}-"
 
 
 def _api_versions(cluster: ClusterInfo, address: Address) -> Fields:
     """Only the later version lists the features. A broker that does not have it still lists its APIs in the earlier one."""
     for version in (4, 0):
         connection = Connection(address, cluster.security, Guard(cluster.prefix, False), cluster.timeout)
-        connection.send("api_versions", version, SOFTWARE)
-        response = connection.receive(time.monotonic() + cluster.timeout)
+        response = connection.ask("api_versions", version, SOFTWARE)
         connection.close()
         if isinstance(response, dict) and response["error_code"] == 0 and response["api_keys"]:
             return response
         if response == NONE_YET:
             break
-    raise Unanswered(f"{address[0]}:{address[1]} does not respond as a Kafka broker; if it needs TLS or SASL, pass --command-config")
+    raise Unanswered(f"{address_text(address)} does not respond as a Kafka broker")
 
 
 def is_alive(cluster: ClusterInfo, briefly: bool = False) -> bool:
@@ -63,11 +67,33 @@ def _bootstrap(cluster: ClusterInfo, address: Address) -> None:
         cluster.brokers = {broker["node_id"]: broker for broker in sorted(metadata["brokers"], key=lambda broker: broker["node_id"])}
         cluster.controller = metadata["controller_id"] if metadata.get("controller_id") in cluster.brokers else min(cluster.brokers)
         client.close()
-        for node in cluster.brokers:  # a container with a mapped port may advertise the address of another cluster
-            if client.ask("metadata", {"topics": []}, node).get("cluster_id") != metadata.get("cluster_id"):
-                raise Unanswered("broker {} advertises {}:{}, where another cluster responds".format(node, *cluster.address(node)))
+        for node in cluster.brokers:
+            _check_listener(client, node, metadata.get("cluster_id"))
     finally:
         client.close()
+
+
+def _check_listener(client: Client, node: int, cluster_id: str | None) -> None:
+    """A container with a mapped port often advertises an address that is valid only inside it, and may belong to another cluster outside."""
+    advertises = f"broker {node} advertises {address_text(client.cluster.address(node))}"
+    remedy = "set its advertised.listeners to an address at which this machine reaches it"
+    try:
+        found = client.ask("metadata", {"topics": []}, node).get("cluster_id")
+    except Unanswered as reason:
+        raise BadListener(f"{advertises}, which does not work ({reason}); {remedy}") from None
+    if found != cluster_id:
+        raise BadListener(f"{advertises}, where another cluster responds; {remedy}")
+
+
+def _failure_at(cluster: ClusterInfo, address: Address) -> str:
+    """Bootstraps from the address. Returns the cause if that fails."""
+    try:
+        _bootstrap(cluster, address)
+    except (BadListener, Unreachable) as reason:
+        return str(reason)
+    except Unanswered as reason:
+        return security_mismatch(address, cluster.security, Guard(cluster.prefix, False), min(cluster.timeout, DIAGNOSIS_SECONDS)) or str(reason)
+    return ""
 
 
 def _may_delete(client: Client, topic: str) -> bool:
@@ -128,16 +154,13 @@ def _learn_facts(client: Client) -> None:
     cluster.facts["other topics"] = str(len(others))
 
 
-def discover(addresses: list[Address], security: Security, timeout: float, is_disposable: bool = False, is_temporary: bool = False) -> ClusterInfo:
+def discover(addresses: list[Address], security: Security, timeout: float, is_disposable: bool = False, is_temporary: bool = False,
+             user_prefix: str = "") -> ClusterInfo:
     """Uses the first address at which a broker responds. Raises Unanswered."""
-    cluster = ClusterInfo(security, timeout, new_prefix(), is_disposable or is_temporary, is_temporary)
-    for address in addresses:
-        try:
-            _bootstrap(cluster, address)
-            break
-        except Unanswered:
-            if address == addresses[-1]:
-                raise
+    cluster = ClusterInfo(security, timeout, new_prefix(user_prefix), is_disposable or is_temporary, is_temporary)
+    failures = list(itertools.takewhile(bool, (_failure_at(cluster, address) for address in addresses)))
+    if len(failures) == len(addresses):
+        raise Unanswered("\n".join(dict.fromkeys(failures)))
     client = Client(cluster, Guard(cluster.prefix, False), min(cluster.brokers))
     try:
         _learn_facts(client)

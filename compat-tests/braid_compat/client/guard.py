@@ -10,11 +10,12 @@ import struct
 from collections.abc import Iterator
 from typing import Any
 
-from braid_compat.limits import PARTITIONS_MAX
+from braid_compat.limits import PARTITIONS_MAX, USER_PREFIX_LENGTH_MAX
 from braid_compat.protocol.codec import Codec, Fields
 from braid_compat.protocol.schemas import api_named
 
-RUN_PREFIX = re.compile(r"braid-compat-[0-9a-f]{8}-")
+USER_PREFIX = re.compile(rf"[A-Za-z0-9._-]{{0,{USER_PREFIX_LENGTH_MAX}}}")  # the text of --prefix
+RUN_PREFIX = re.compile(USER_PREFIX.pattern + r"braid-compat-[0-9a-f]{8}-")
 MADE_UP_TOPIC_ID = b"no such topic:"  # two more bytes complete a topic id that no broker has assigned
 TOPIC, BROKER, LOGGER, METRICS, GROUP = 2, 4, 8, 16, 32  # the types of configuration resources
 # These names lose their meaning with a prefix. Any request that names one is a change of the whole cluster, unless it only reads a topic.
@@ -64,8 +65,9 @@ def _resources(codec: Codec, fields: list[Any], values: Fields) -> Iterator[tupl
 
 
 def _is_confined(pattern: str, prefix: str) -> bool:
-    """Whether the regular expression is the prefix followed by one group, so that it can match no other name."""
-    wrapped = re.fullmatch(re.escape(prefix) + r"-?\(\?:(.*)\)", pattern, re.DOTALL)
+    """Whether the regular expression is the prefix followed by one group, so that it can match no other name.
+    A dot in the prefix may be escaped or not, since it stands for one character and the run's random part must still follow."""
+    wrapped = re.fullmatch(r"\\?\.".join(map(re.escape, prefix.split("."))) + r"-?\(\?:(.*)\)", pattern, re.DOTALL)
     if not wrapped or re.search(r"\\[(Q]|\[.*\(.*\]", wrapped[1], re.DOTALL):  # a literal parenthesis would spoil the count
         return False
     return min(itertools.accumulate((char == "(") - (char == ")") for char in wrapped[1]), default=0) >= 0

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import base64
+import codecs
+import contextlib
 import dataclasses
 import hashlib
 import hmac
@@ -15,7 +17,7 @@ import tempfile
 from collections.abc import Callable
 from typing import Any
 
-from braid_compat.limits import SCRAM_ITERATIONS_MAX
+from braid_compat.limits import PROPERTIES_BYTES_MAX, SCRAM_ITERATIONS_MAX
 from braid_compat.protocol.errors import name_of
 
 Ask = Callable[[str, int, dict[str, Any]], Any]
@@ -78,7 +80,7 @@ class Security:
 
 def _succeeded(response: Any) -> Any:
     if isinstance(response, str):
-        raise LoginFailed(f"the response is '{response}'; check security.protocol")
+        raise LoginFailed(f"the broker's response to the login is '{response}'; check the username and the password")
     if response["error_code"]:
         raise LoginFailed(response.get("error_message") or name_of(response["error_code"]))
     return response
@@ -90,8 +92,9 @@ def _unescaped(text: str) -> str:
 
 def parse_properties(text: str) -> Properties:
     """In librdkafka's files, backslashes are ordinary characters."""
+    text = re.sub(r"\r\n?", "\n", text)
     is_java = not LIBRDKAFKA_KEY.search(text)
-    text = re.sub(r"(?m)^[ \t]*[#!].*$", "", text.replace("\r\n", "\n"))
+    text = re.sub(r"(?m)^[ \t]*[#!].*$", "", text)
     if is_java:
         text = re.sub(r"(?<!\\)((?:\\\\)*)\\\n[ \t]*", r"\1", text)
     pairs = re.findall(r"(?m)^[ \t]*([^\s=:]+)[ \t]*[=:]?[ \t]*(.*?)[ \t]*$", text)
@@ -118,10 +121,12 @@ def _tls(properties: Properties) -> ssl.SSLContext:
         context.load_default_certs()
     if own := _pem(properties, ("ssl.keystore.key", "ssl.keystore.certificate.chain", "ssl.key.pem", "ssl.certificate.pem"),
                    ("ssl.keystore.location", "ssl.key.location", "ssl.certificate.location")):
-        with tempfile.TemporaryFile("w") as file:  # the library reads a key only from a file, and this one has no name on disk
-            file.write(own)
-            file.flush()
-            context.load_cert_chain(f"/proc/self/fd/{file.fileno()}", password=properties.get("ssl.key.password", ""))
+        with tempfile.TemporaryDirectory() as folder:  # the library reads a key only from a file; only this user can enter the folder
+            (file := pathlib.Path(folder, "client.pem")).write_text(own, encoding="utf-8")
+            try:
+                context.load_cert_chain(file, password=properties.get("ssl.key.password", ""))
+            except ssl.SSLError:
+                raise BadSettings("the client's key and certificate cannot be loaded; check that they belong together, and ssl.key.password") from None
     return context
 
 
@@ -144,9 +149,25 @@ def security_of(properties: Properties) -> Security:
     return Security(tls, mechanism, user, password, options.get("tokenauth") == "true")
 
 
+def _decoded(data: bytes) -> str:
+    """As Braid reads properties: UTF-8 with or without a byte order mark, or else Latin-1, in which Java writes them."""
+    if len(data) > PROPERTIES_BYTES_MAX:
+        raise BadSettings(f"the file is larger than {PROPERTIES_BYTES_MAX >> 20} MiB")
+    if b"\0" in data:
+        raise BadSettings("unexpected NUL byte: the file must be UTF-8 or Latin-1 text, not UTF-16")
+    data = data.removeprefix(codecs.BOM_UTF8)
+    try:
+        return data.decode()
+    except UnicodeDecodeError:
+        return data.decode("latin-1")
+
+
 def load_security(path: str) -> Security:
     """`path` is empty for plaintext, and "-" for standard input. Raises BadSettings."""
+    if not path:
+        return Security()
     try:
-        return security_of(parse_properties("" if not path else sys.stdin.read() if path == "-" else pathlib.Path(path).read_text(encoding="utf-8")))
+        with contextlib.nullcontext(sys.stdin.buffer) if path == "-" else open(path, "rb") as file:
+            return security_of(parse_properties(_decoded(file.read(PROPERTIES_BYTES_MAX + 1))))
     except (OSError, ValueError) as error:
-        raise BadSettings(str(error)) from None
+        raise BadSettings(f"cannot read {error.filename}: {error.strerror}" if isinstance(error, OSError) and error.filename else str(error)) from None
