@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 from collections.abc import Callable, Iterator
 from typing import Any, TypeVar
 
 from braid_compat.protocol.codec import Fields
-from braid_compat.protocol.schemas import Field, Message
+from braid_compat.protocol.schemas import Field, Message, api_named
 
 Label = TypeVar("Label")
 
@@ -66,11 +67,21 @@ def partitions_of(api: str, response: Fields) -> dict[tuple[Any, int], Fields]:
     return {(topic_of(topic), each[lists.index]): each for topic in response[lists.topics] for each in topic[lists.partitions]}
 
 
+def _replaced_names(fields: list[Field], version: int) -> list[str]:
+    has_id = any(field.name == "topic_id" and version in field.versions for field in fields)
+    return [field.name for field in fields if has_id and field.entity == "topic" and version not in field.versions]
+
+
+@functools.cache
+def replaces_names(api: str, version: int) -> bool:
+    """Whether the request or the response has an id in this version where others have a topic's name."""
+    return any(_replaced_names(struct.fields, version) for message in api_named(api).messages for struct in message.structs.values())
+
+
 def structs_with_only_an_id(message: Message, version: int, values: Fields, fields: list[Field] | None = None) -> Iterator[tuple[Fields, str]]:
     """Yields each struct that identifies its topic by id in this version and by name in others, with the field of that name."""
     fields = message.fields if fields is None else fields
-    if any(field.name == "topic_id" and version in field.versions for field in fields):
-        yield from ((values, field.name) for field in fields if field.entity == "topic" and version not in field.versions)
+    yield from ((values, name) for name in _replaced_names(fields, version))
     for field in (each for each in fields if each.is_struct and version in each.versions and values.get(each.name)):
         for struct in values[field.name] if field.is_array else [values[field.name]]:
             yield from structs_with_only_an_id(message, version, struct, message.structs[field.type].fields)
