@@ -16,7 +16,7 @@ import confluent_kafka
 from cli_case import FAST_GROUPS, CliCase
 from harness import fetched, kafka, servers
 from harness.braid import BraidUnderTest
-from harness.cluster import CLUSTER_DEFAULTS
+from harness.products import CLUSTER_DEFAULTS
 from harness.secure_broker import AUTHORIZER, PLAIN_MODULE, SCRAM_MODULE
 from harness.server_process import TIMEOUT_SECONDS, reserve_port, wait_until
 

@@ -1,4 +1,4 @@
-"""etcd and several brokers on the loopback interface, for tests and for `./dev cluster`.
+"""Brokers of Braid or of Apache Kafka, for tests, benchmarks and `./dev cluster`.
 
     with Cluster(brokers=3, settings={"replication.mode": "majority"}) as cluster:
         produce(cluster.bootstrap)
@@ -7,6 +7,7 @@
 """
 
 import contextlib
+import functools
 import http.client
 import json
 import pathlib
@@ -15,46 +16,94 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Iterable, Mapping
+from typing import Any, Self
 
-from harness.broker import TEST_DEFAULTS, BraidProcess
 from harness.etcd import Etcd, EtcdTls
-from harness.relay_network import Node, RelayNetwork
-from harness.server_process import HOST, TIMEOUT_SECONDS, clean_environment, reserve_port, wait_until
+from harness.host_network import HostNetwork
+from harness.leftovers import stop_servers
+from harness.network import ETCD, Host, Network, Node
+from harness.products import Braid, Product, Settings
+from harness.relay_network import RelayNetwork
+from harness.server_process import TIMEOUT_SECONDS, ServerProcess, clean_environment, wait_until
 
-ETCD = "etcd"  # stands for all members of etcd in a network partition
 LOG_LINES_ON_FAILURE = 30
-CLUSTER_DEFAULTS = {**TEST_DEFAULTS, "disk.stall.timeout.ms": 60_000}  # a busy test machine must cause no failover
-
-# A value of None selects the broker's default. "{id}", "{port}" and "{internal_port}" are replaced in values.
-Settings = Mapping[str, object]
+CLIENT_PORT, CONTROLLER_PORT, INTERNAL_PORT, HTTP_PORT = 9092, 9093, 9094, 9095  # of a broker that has its own host
 
 
-class ClusterBroker(BraidProcess):
-    """It keeps its ports across restarts. Changes to `settings` take effect at the next start."""
+class ClusterBroker(ServerProcess):
+    """It keeps its ports across restarts. Changes to `program`, `arguments` and `settings` take effect at the next start."""
 
-    def __init__(self, directory: pathlib.Path, node_id: int, port: int = 0) -> None:
-        self.id = node_id
-        self.host, self.port = HOST, port or reserve_port()
-        self.internal_port = reserve_port()
-        self.http_port = reserve_port()
-        self.address = f"{HOST}:{self.port}"
-        super().__init__(directory, {"node.id": node_id, "log.dirs": directory, "listeners": f"PLAINTEXT://{self.address}",
-                                     "http.listener": f"{HOST}:{self.http_port}"})
+    def __init__(self, directory: pathlib.Path, node_id: int, port: int = 0, product: Product | None = None, network: Network | None = None,
+                 **popen_options: Any) -> None:
+        super().__init__(directory, **popen_options)
+        self.id, self.product, self._network = node_id, product or Braid(), network or Network()
+        self.program, self.arguments, self.START_SECONDS = self.product.program, self.product.arguments, self.product.start_seconds
+        machine = self._network.add(directory.name, node_id)
+        self.port, self.internal_port, self.http_port = port or machine.port(CLIENT_PORT), machine.port(INTERNAL_PORT), machine.port(HTTP_PORT)
+        self.settings: dict[str, Any] = {"node.id": node_id}
+        self.move_to(machine)
+
+    def move_to(self, machine: Host) -> None:
+        """Takes effect at the next start."""
+        self.machine, self.host, self.address = machine, machine.address, f"{machine.address}:{self.port}"
+        self._internal_route = self._network.route(machine, self.internal_port)
+        self.settings.update({**self.listeners(), **self.product.settings(self)})
+
+    def listeners(self) -> dict[str, str]:
+        """Where brokers can be separated, they have a listener for each other, so that clients still reach them."""
+        if not self._network.is_partitionable:
+            return {"listeners": f"PLAINTEXT://{self.address}"}
+        return {"listeners": f"PLAINTEXT://{self.address},INTERNAL://{self.host}:{self.internal_port}",
+                "advertised.listeners": f"PLAINTEXT://{self.address},INTERNAL://{self._internal_route}",
+                "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT", "inter.broker.listener.name": "INTERNAL"}
+
+    @functools.cached_property
+    def controller_port(self) -> int:
+        return self.machine.port(CONTROLLER_PORT)
+
+    @functools.cached_property
+    def controller_route(self) -> str:
+        return self._network.route(self.machine, self.controller_port)
+
+    def _properties(self) -> list[str]:
+        lines = [f"{key}={value},{self.settings[key + '+']}" if key + "+" in self.settings else f"{key}={value}"
+                 for key, value in self.settings.items() if value is not None and not key.endswith("+")]
+        for name, number in {"{id}": self.id, "{port}": self.port, "{internal_port}": self.internal_port}.items():
+            lines = [line.replace(name, str(number)) for line in lines]
+        return lines
 
     def overrides(self) -> list[str]:
-        arguments = super().overrides()
-        for name, number in {"{id}": self.id, "{port}": self.port, "{internal_port}": self.internal_port}.items():
-            arguments = [argument.replace(name, str(number)) for argument in arguments]
-        return arguments
+        return [f"--override={line}" for line in self._properties()]
 
-    def run(self, *arguments: str) -> subprocess.CompletedProcess[str]:
-        """Runs a subcommand with this broker's configuration, until it exits."""
-        return subprocess.run([self.program, *arguments, *self.overrides()], capture_output=True, text=True, check=False, timeout=TIMEOUT_SECONDS,
-                              stdin=subprocess.DEVNULL, env=clean_environment())
+    def write_config(self) -> pathlib.Path:
+        self.directory.mkdir(exist_ok=True)
+        path = self.directory / "server.properties"
+        path.write_text("".join(f"{line}\n" for line in self._properties()))
+        return path
+
+    def command(self) -> list[str]:
+        return [*self.machine.prefix, *self.product.command(self)]
+
+    def is_started(self) -> bool:
+        return self.product.is_started(self)
+
+    def start(self, wait: bool = True) -> None:
+        self.product.format(self)
+        super().start(wait)
+
+    def kill_and_restart(self) -> None:
+        assert self.running, f"broker {self.id} has ended by itself"
+        self.kill()
+        self.start()
 
     def limit_descriptors(self, count: int) -> None:
         """As `ulimit -n`, from the next start on."""
         self._popen_options["preexec_fn"] = lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (count, count))
+
+    def run(self, *arguments: str) -> subprocess.CompletedProcess[str]:
+        """Runs a subcommand of Braid with this broker's configuration, until it exits."""
+        return subprocess.run([self.program, *arguments, *self.overrides()], capture_output=True, text=True, check=False, timeout=TIMEOUT_SECONDS,
+                              stdin=subprocess.DEVNULL, env=clean_environment())
 
     def http_get(self, path: str) -> str:
         with contextlib.closing(http.client.HTTPConnection(self.host, self.http_port, timeout=TIMEOUT_SECONDS)) as connection:
@@ -62,7 +111,7 @@ class ClusterBroker(BraidProcess):
             return connection.getresponse().read().decode()
 
     def readiness(self) -> list[str]:
-        """The reasons that /readyz gives; empty if the broker is ready."""
+        """The reasons that Braid's /readyz gives; empty if the broker is ready."""
         return list(json.loads(self.http_get("/readyz"))["reasons"])
 
     def await_ready(self) -> None:
@@ -70,45 +119,72 @@ class ClusterBroker(BraidProcess):
 
 
 class Cluster:
-    """Starts when it is created. Closing it kills all its processes and deletes their data."""
+    """Starts when it is created. Closing it ends all its processes and deletes their data."""
 
     def __init__(self, brokers: int = 3, settings: Settings | None = None, broker_settings: Mapping[int, Settings] | None = None,
-                 etcd_members: int = 1, partitionable: bool = False, *, etcd_tls: EtcdTls | None = None, first_port: int = 0,
-                 defaults: Settings = CLUSTER_DEFAULTS, parent_directory: str | None = None) -> None:
-        """With `partitionable`, brokers reach each other and etcd through relays, which are too slow for benchmarks."""
-        self._temporary = tempfile.TemporaryDirectory(prefix="braid-cluster-", dir=parent_directory)
-        self.directory = pathlib.Path(self._temporary.name).resolve()
-        self.etcd = Etcd(self.directory, etcd_members, etcd_tls)
-        self.brokers: dict[int, ClusterBroker] = {}
-        self._first_port = first_port
-        self._network = RelayNetwork(self._process_ids) if partitionable else None
-        self.settings = {"cluster.etcd.endpoints": ",".join(member.url for member in self.etcd.members), **defaults, **(settings or {})}
+                 etcd_members: int = 1, partitionable: bool = False, *, product: Product | None = None, on_hosts: bool = False, start: bool = True,
+                 etcd_tls: EtcdTls | None = None, first_id: int = 1, first_port: int = 0, parent_directory: str | None = None,
+                 directory: pathlib.Path | None = None, **popen_options: Any) -> None:
+        """What runs: `product` is Braid by default, and `etcd_members=0` gives a single Braid without etcd. `start=False` starts only etcd.
+
+        Where: on the loopback interface by default. With `partitionable`, the servers reach each other through relays, which are too slow for benchmarks.
+        With `on_hosts`, each has a network namespace and a DNS name; that needs root, and the calling thread loses the machine's network for good.
+
+        The files are in a temporary folder of `parent_directory`, or in `directory`. There they replace those of an earlier cluster, and stay after close().
+        """
+        self.product, self.brokers = product or Braid(), dict[int, ClusterBroker]()
+        self.cleanup = contextlib.ExitStack()  # runs when the servers have ended
+        self._first_id, self._first_port, self._keeps_files, self._popen_options = first_id, first_port, bool(directory), popen_options
+        self._servers: list[ServerProcess] = []
+        folder = directory or self.cleanup.enter_context(tempfile.TemporaryDirectory(prefix="braid-cluster-", dir=parent_directory))
+        self.directory = pathlib.Path(folder).resolve()
         try:
+            if directory:
+                directory.mkdir(parents=True, exist_ok=True)
+                stop_servers(directory)
+            self.network = HostNetwork(self.directory) if on_hosts else RelayNetwork(self._process_ids) if partitionable else Network()
+            self.cleanup.callback(self.network.close)
+            self.etcd = Etcd(self.directory, etcd_members if self.product.uses_etcd else 0, etcd_tls, self.network, **popen_options)
+            for member in self.etcd.members:
+                self._adopt(member)
             self.etcd.start()
-            for node_id in range(1, brokers + 1):
-                self.add_broker((broker_settings or {}).get(node_id), start=False)
-            self.start_brokers()
+            endpoints = ",".join(member.url for member in self.etcd.members)
+            self.settings = {"cluster.etcd.endpoints": endpoints or None, **self.product.defaults, **(settings or {})}
+            self._voters = [self._create_broker() for _ in range(brokers)]
+            for broker in self._voters:
+                self._configure(broker, (broker_settings or {}).get(broker.id))
+            if start:
+                self.start_brokers()
         except BaseException:
             self.close()
             raise
+
+    def _adopt(self, server: ServerProcess) -> None:
+        self._servers.append(server)
+        if self._keeps_files:
+            server.wipe()
+            server.log_path.write_bytes(b"")
+
+    def _create_broker(self) -> ClusterBroker:
+        node_id, port = self._first_id + len(self.brokers), self._first_port and self._first_port + len(self.brokers)
+        self.brokers[node_id] = ClusterBroker(self.directory / f"broker-{node_id}", node_id, port, self.product, self.network, **self._popen_options)
+        self._adopt(self.brokers[node_id])
+        return self.brokers[node_id]
+
+    def _configure(self, broker: ClusterBroker, settings: Settings | None) -> None:
+        broker.settings.update({**self.product.quorum_settings(broker, self._voters), **self.settings, **(settings or {})})
+        if self.network.is_partitionable and self.etcd.members:
+            routes = [self.network.route(member.machine, member.port, broker.id) for member in self.etcd.members]
+            broker.settings["cluster.etcd.endpoints"] = ",".join(f"{self.etcd.scheme}://{route}" for route in routes)
 
     @property
     def bootstrap(self) -> str:
         return ",".join(broker.address for broker in self.brokers.values())
 
     def add_broker(self, settings: Settings | None = None, start: bool = True) -> ClusterBroker:
-        node_id = len(self.brokers) + 1
-        broker = ClusterBroker(self.directory / f"broker-{node_id}", node_id, self._first_port and self._first_port + node_id - 1)
-        if self._network:
-            relayed_port = self._network.relay(node_id, broker.internal_port)
-            broker.settings.update({"listeners": f"PLAINTEXT://{broker.address},INTERNAL://{HOST}:{broker.internal_port}",
-                                    "advertised.listeners": f"PLAINTEXT://{broker.address},INTERNAL://{HOST}:{relayed_port}",
-                                    "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT", "inter.broker.listener.name": "INTERNAL"})
-        broker.settings.update({**self.settings, **(settings or {})})
-        if self._network:
-            ports = [self._network.relay(ETCD, member.port, node_id) for member in self.etcd.members]
-            broker.settings["cluster.etcd.endpoints"] = ",".join(f"{self.etcd.scheme}://{HOST}:{port}" for port in ports)
-        self.brokers[node_id] = broker
+        """In Kafka, it does not join the controller quorum."""
+        broker = self._create_broker()
+        self._configure(broker, settings)
         if start:
             broker.start()
         return broker
@@ -117,46 +193,49 @@ class Cluster:
         """Starts all brokers that are not running, at the same time."""
         stopped = [broker for broker in self.brokers.values() if not broker.running]
         for broker in stopped:
+            self.product.format(broker)
+        for broker in stopped:
             broker.start(wait=False)
         for broker in stopped:
             broker.await_start()
 
     def lease_holders(self) -> list[int]:
-        """The ids of the brokers that hold a lease, oldest first."""
+        """The ids of Braid's brokers that hold a lease, oldest first."""
         return [int(key) for key in self.etcd.keys(f"{self.settings.get('cluster.etcd.prefix', '/braid')}/brokers/")]
 
     def controller(self) -> int:
-        """The id of the controller, according to etcd."""
+        """The id of Braid's controller, according to etcd."""
         wait_until(self.lease_holders, "a broker to hold a lease")
         return self.lease_holders()[0]
 
     def partition(self, one_side: Iterable[Node], other_side: Iterable[Node]) -> None:
         """Separates broker ids and ETCD from each other until heal(). Clients still reach every broker."""
-        assert self._network, "this needs Cluster(partitionable=True)"
-        self._network.separate(one_side, other_side)
+        self.network.separate(one_side, other_side)
 
     def isolate(self, node_id: int) -> None:
         self.partition([node_id], [ETCD, *(other for other in self.brokers if other != node_id)])
 
     def heal(self) -> None:
-        if self._network:
-            self._network.heal()
+        self.network.heal()
 
     def _process_ids(self) -> dict[int, int]:
         return {broker.id: broker.process.pid for broker in list(self.brokers.values()) if broker.process}
 
-    def close(self) -> None:
-        for server in (*self.brokers.values(), *self.etcd.members):
-            server.close()
-        if self._network:
-            self._network.close()
-        self._temporary.cleanup()
+    def log_ends(self) -> str:
+        return "\n".join(line for broker in self.brokers.values() for line in (f"--- broker {broker.id}", *broker.log().splitlines()[-LOG_LINES_ON_FAILURE:]))
 
-    def __enter__(self) -> "Cluster":
+    def close(self) -> None:
+        """The servers are killed, unless their files stay."""
+        if self._keeps_files:
+            stop_servers(self.directory)
+        for server in reversed(self._servers):
+            server.close()
+        self.cleanup.close()
+
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
         if isinstance(error, Exception):
-            for broker in self.brokers.values():
-                print(f"--- broker {broker.id}", *broker.log().splitlines()[-LOG_LINES_ON_FAILURE:], sep="\n", file=sys.stderr)
+            print(self.log_ends(), file=sys.stderr)
         self.close()

@@ -3,7 +3,8 @@
 from collections.abc import Callable
 from typing import NamedTuple
 
-from harness.cluster import ETCD, Cluster, ClusterBroker
+from harness.cluster import Cluster, ClusterBroker
+from harness.network import ETCD
 
 
 class Fault(NamedTuple):

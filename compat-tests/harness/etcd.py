@@ -1,4 +1,4 @@
-"""An etcd cluster on the loopback interface."""
+"""An etcd cluster."""
 
 import base64
 import contextlib
@@ -11,7 +11,8 @@ import ssl
 import subprocess
 from typing import Any
 
-from harness.server_process import HOST, TIMEOUT_SECONDS, ServerProcess, clean_environment, reserve_port, wait_until
+from harness.network import ETCD, Network
+from harness.server_process import TIMEOUT_SECONDS, ServerProcess, clean_environment, wait_until
 
 
 def restore_tool() -> str:
@@ -31,10 +32,10 @@ class EtcdTls:
 class EtcdMember(ServerProcess):
     def __init__(self, directory: pathlib.Path, cluster: "Etcd", **popen_options: Any) -> None:
         super().__init__(directory, **popen_options)
-        self.cluster = cluster
-        self.host, self.port = HOST, reserve_port()
-        self.url = f"{cluster.scheme}://{HOST}:{self.port}"
-        self.peer_url = f"http://{HOST}:{reserve_port()}"
+        self.cluster, self.machine = cluster, cluster.network.add(directory.name, ETCD)
+        self.host, self.port = self.machine.address, self.machine.port(2379)
+        self.url = f"{cluster.scheme}://{self.host}:{self.port}"
+        self.peer_url = f"http://{self.host}:{self.machine.port(2380)}"
 
     def identity(self) -> list[str]:
         peers = ",".join(f"{member.directory.name}={member.peer_url}" for member in self.cluster.members)
@@ -47,7 +48,7 @@ class EtcdMember(ServerProcess):
             command += ["--heartbeat-interval=30", "--election-timeout=150"]
         if tls := self.cluster.tls:
             command += ["--client-cert-auth", f"--trusted-ca-file={tls.authority}", f"--cert-file={tls.certificate}", f"--key-file={tls.key}"]
-        return command
+        return [*self.machine.prefix, *command]
 
     def call(self, path: str, request: dict[str, Any]) -> dict[str, Any]:
         """A request to the JSON gateway. The response is empty if the member does not give one."""
@@ -74,8 +75,9 @@ class EtcdMember(ServerProcess):
 class Etcd:
     """The verbs apply to all members."""
 
-    def __init__(self, directory: pathlib.Path, members: int = 1, tls: EtcdTls | None = None, **popen_options: Any) -> None:
-        self.tls = tls
+    def __init__(self, directory: pathlib.Path, members: int = 1, tls: EtcdTls | None = None, network: Network | None = None, **popen_options: Any) -> None:
+        assert not members or shutil.which("etcd"), "etcd is missing: apt-get install etcd-server"
+        self.tls, self.network = tls, network or Network()
         self.scheme = "https" if tls else "http"
         self.members = [EtcdMember(directory / f"etcd-{number}", self, **popen_options) for number in range(1, members + 1)]
 

@@ -1,14 +1,14 @@
 """Hosts in network namespaces on one switch, with a DNS server and links that can be cut. It needs root."""
 
 import ctypes
-import dataclasses
 import os
 import pathlib
 import shutil
 import subprocess
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 from harness.name_server import NameServer
+from harness.network import Host, Network, Node
 
 CLONE_NEWNS, CLONE_NEWNET = 0x20000, 0x40000000
 SUBNET = "10.0.0"
@@ -26,20 +26,10 @@ def _shell(script: str, prefix: Sequence[str] = ()) -> None:
     subprocess.run([*prefix, "sh", "-ec", script], check=True)
 
 
-@dataclasses.dataclass(frozen=True)
-class Host:
-    name: str
-    address: str
-    namespace: pathlib.Path
-
-    @property
-    def prefix(self) -> list[str]:
-        """The words that run a command on this host."""
-        return ["nsenter", f"--net={self.namespace}"]
-
-
-class HostNetwork:
+class HostNetwork(Network):
     """Moves the calling thread, for good, to the switch's namespace, which has no route to the outside."""
+
+    is_partitionable = True
 
     def __init__(self, directory: pathlib.Path) -> None:
         if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNS | CLONE_NEWNET) != 0:
@@ -53,9 +43,9 @@ class HostNetwork:
             _shell(f"mount --bind {directory / name} /etc/{name}")
         self.dns = NameServer(OWN_ADDRESS)
 
-    def add(self, name: str) -> Host:
+    def add(self, name: str, node: Node | None = None) -> Host:
         number = len(self.hosts) + 2
-        host = Host(f"{name}.test", f"{SUBNET}.{number}", self._directory / f"namespace-{number}")
+        host = Host(node, f"{name}.test", f"{SUBNET}.{number}", self._directory / f"namespace-{number}")
         # A bridge takes the lowest MAC address of its ports, so rising ones keep it from changing.
         _shell(f"""touch {host.namespace}; unshare --net={host.namespace} true
                    ip link add port{number} address 02:00:00:00:00:{number:02x} type veth peer name eth0 netns {host.namespace}
@@ -64,6 +54,11 @@ class HostNetwork:
         self.hosts.append(host)
         self.dns.addresses[host.name] = host.address
         return host
+
+    def separate(self, one_side: Iterable[Node], other_side: Iterable[Node]) -> None:
+        ones, others = ([host for host in self.hosts if host.node in side] for side in (set(one_side), set(other_side)))
+        for host in ones:
+            self.cut(host, others)
 
     def cut(self, host: Host, others: Sequence[Host], port: int | None = None) -> None:
         """Silently drops the packets between `host` and the others: all, or those of connections to this port on either side."""

@@ -4,9 +4,8 @@ import pathlib
 import re
 from collections.abc import Iterable
 
-from harness.broker import BraidProcess
 from harness.schema_client import Fields, call
-from harness.server_process import wait_until
+from harness.server_process import ServerProcess, wait_until
 
 Name = tuple[str, int]
 
@@ -40,6 +39,6 @@ def await_state(port: int, directory: pathlib.Path, online: bool) -> None:
     wait_until(lambda: (describe(port)[directory]["error_code"] == 0) == online, f"{directory} to be {'online' if online else 'offline'}")
 
 
-def missing_id(broker: BraidProcess) -> str:
+def missing_id(broker: ServerProcess) -> str:
     """The id that the broker's log suggests for log.dirs.lost."""
     return str(re.findall(r"log\.dirs\.lost=([\w-]{22})", broker.logged("log.dirs.lost=")[0])[0])

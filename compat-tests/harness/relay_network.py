@@ -9,15 +9,16 @@ import socket
 import threading
 from collections.abc import Callable, Iterable, Mapping
 
+from harness.network import Host, Network, Node
 from harness.server_process import HOST
 
-Node = int | str  # a broker's id, or a name
 Link = Callable[[], frozenset[Node | None]]  # gives the two ends of a connection
 
 
 def socket_name(local_port: int, remote_port: int) -> str | None:
-    """What /proc/PID/fd calls a connected socket."""
-    found = re.search(rf":{local_port:04X} \w+:{remote_port:04X}(?: +\S+){{6}} +([1-9]\d*)", pathlib.Path("/proc/net/tcp").read_text())
+    """What /proc/PID/fd calls a connected socket. Java's IPv4 connections are listed in tcp6."""
+    tables = "".join(path.read_text() for path in pathlib.Path("/proc/net").glob("tcp*"))
+    found = re.search(rf":{local_port:04X} \w+:{remote_port:04X}(?: +\S+){{6}} +([1-9]\d*)", tables)
     return f"socket:[{found[1]}]" if found else None
 
 
@@ -30,8 +31,10 @@ def has_descriptor(pid: int, name: str) -> bool:
     return False
 
 
-class RelayNetwork:
+class RelayNetwork(Network):
     """As with dropped packets, a separated connection stays open and silent, and its bytes arrive after heal()."""
+
+    is_partitionable = True
 
     def __init__(self, process_ids: Callable[[], Mapping[int, int]]) -> None:
         """`process_ids` gives the running brokers' process ids by broker id. Nobody else may use the relays."""
@@ -40,12 +43,12 @@ class RelayNetwork:
         self._healed = threading.Condition()
         self._listeners: list[socket.socket] = []
 
-    def relay(self, target: Node, port: int, source: Node | None = None) -> int:
-        """Returns a port that leads to `port` of the node `target`. Naming its only user saves a slow lookup for each connection."""
+    def route(self, target: Host, port: int, source: Node | None = None) -> str:
+        """Starts a relay. Naming its only user saves a slow lookup for each connection."""
         listener = socket.create_server((HOST, 0))
         self._listeners.append(listener)
-        threading.Thread(target=self._accept, args=(listener, target, port, source), daemon=True).start()
-        return int(listener.getsockname()[1])
+        threading.Thread(target=self._accept, args=(listener, target.node, port, source), daemon=True).start()
+        return f"{HOST}:{listener.getsockname()[1]}"
 
     def separate(self, one_side: Iterable[Node], other_side: Iterable[Node]) -> None:
         others = list(other_side)

@@ -7,6 +7,7 @@ import sys
 import time
 
 from harness.cluster import Cluster
+from harness.products import Braid
 from harness.server_process import HOST, ServerProcess
 
 
@@ -52,9 +53,9 @@ def main() -> int:
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.default_int_handler)
     settings = dict(each.split("=", 1) for each in arguments.override)
-    defaults = {"default.replication.factor": min(3, arguments.brokers)}
+    product = Braid(defaults={"default.replication.factor": min(3, arguments.brokers)})
     try:
-        with Cluster(arguments.brokers, settings, etcd_members=arguments.etcd_members, first_port=arguments.port, defaults=defaults) as cluster:
+        with Cluster(arguments.brokers, settings, etcd_members=arguments.etcd_members, first_port=arguments.port, product=product) as cluster:
             print(describe(cluster, arguments.format == "json"), flush=True)
             report_exits(cluster)
     except KeyboardInterrupt:

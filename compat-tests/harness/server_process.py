@@ -100,7 +100,10 @@ class ServerProcess(abc.ABC):
             self.await_start()
 
     def await_start(self) -> None:
-        wait_until(lambda: not self.running or self.is_started(), f"{self.directory.name} to start", self.START_SECONDS, self.POLL_SECONDS)
+        try:
+            wait_until(lambda: not self.running or self.is_started(), f"{self.directory.name} to start", self.START_SECONDS, self.POLL_SECONDS)
+        except AssertionError as timeout:
+            raise AssertionError(f"{timeout}:\n{self.log()[-LOG_CHARACTERS_ON_FAILURE:]}") from None
         if not self.running:
             raise AssertionError(f"{self.directory.name} did not start:\n{self.log()}")
 

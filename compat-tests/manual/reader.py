@@ -69,7 +69,7 @@ class Reader:
                             "PYTHONDONTWRITEBYTECODE": "1", "CURL_HOME": str(folder)}
         self.terminals: list[Terminal] = []
         self.cluster: Cluster | None = None
-        self.brokers: list[BraidProcess] = []
+        self.brokers: list[ServerProcess] = []
 
     def mentions(self, pattern: str) -> bool:
         return any(re.search(pattern, line) for block in self.blocks for line in block.lines_to_run())
@@ -96,9 +96,9 @@ class Reader:
             self.cluster = Cluster(CLUSTER_PAGES[self.page], FEW_PARTITIONS, first_port=9092, parent_directory=str(self.folder))
             self.brokers = list(self.cluster.brokers.values())
             self.environment["ETCDCTL_ENDPOINTS"] = self.cluster.etcd.members[0].url
-            self.write_properties("server.properties", self.brokers[0].settings)
+            self.write_properties("server.properties", self.cluster.brokers[1].settings)
             return
-        settings = {"listeners": "PLAINTEXT://127.0.0.1:9092", "log.dirs": self.folder / "data", **TEST_DEFAULTS, **FEW_PARTITIONS}
+        settings: dict[str, object] = {"listeners": "PLAINTEXT://127.0.0.1:9092", "log.dirs": self.folder / "data", **TEST_DEFAULTS, **FEW_PARTITIONS}
         if self.mentions("/mnt/disk2"):
             settings["log.dirs"] = f"{self.folder}/data,{self.folder}/disk2"
         if self.mentions("/var/lib/braid/audit.log"):

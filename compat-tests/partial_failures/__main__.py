@@ -12,11 +12,12 @@ import sys
 from bench.publish import machine
 from harness import fetched, host_network, kafka
 from harness.broker import PROGRAM
-from harness.networked_clusters import NetworkedBraid, NetworkedKafka
+from harness.products import LAYOUT_ONLY, Braid, Kafka
 from partial_failures import page, traffic
 from partial_failures.failures import FAILURES
 from partial_failures.limits import OBSERVED_SECONDS_MAX, OBSERVED_SECONDS_MIN
 from partial_failures.measurement import measure, progress
+from partial_failures.three_hosts import ThreeHosts
 
 NOT_RUN = 77
 
@@ -58,10 +59,11 @@ def main() -> int:
         print(f"not run: {reason}")
         return NOT_RUN
     names = [name for name in options.names or FAILURES if options.on == "braid" or FAILURES[name].inject]
+    product = Kafka(arguments=[*kafka.QUICK_START, kafka.HEAP]) if options.on == "kafka" else Braid(options.program, defaults=LAYOUT_ONLY)
     failed = 0
     for name in names:
         progress(f"== {name} on {options.on}: {FAILURES[name].title}")
-        with NetworkedKafka() if options.on == "kafka" else NetworkedBraid(options.program) as cluster:
+        with ThreeHosts(product) as cluster:
             result = measure(cluster, FAILURES[name], options.seconds)
         if result.problems or options.logs:
             progress(result.logs)

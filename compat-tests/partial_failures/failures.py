@@ -5,24 +5,24 @@ import subprocess
 import time
 from collections.abc import Callable
 
+from harness.cluster import INTERNAL_PORT
 from harness.http_pages import Page
-from harness.networked_clusters import IDS, PEER_PORT, NetworkedBraid, NetworkedCluster
 from harness.server_process import TIMEOUT_SECONDS, clean_environment, wait_until
 from partial_failures.limits import GOAL_SECONDS, RECOVERY_SECONDS
+from partial_failures.three_hosts import IDS, ThreeHosts
 
 UNHEALTHY = 10  # the exit code of `braid cluster describe`
 STRAY_REQUESTS_PER_SECOND_MAX = 100  # to a broker that leads nothing; a consumer that spins sends thousands
-Step = Callable[[NetworkedCluster, int], None]
-BraidStep = Callable[[NetworkedBraid, int], None]
+Step = Callable[[ThreeHosts, int], None]
 
 
 @dataclasses.dataclass(frozen=True)
 class Failure:
     title: str
     inject: Step | None = None
-    inject_in_braid: BraidStep | None = None  # for a failure that does not apply to Kafka
-    check: BraidStep | None = None  # while the failure lasts
-    repair: BraidStep | None = None  # besides healing the network; it also checks the recovery
+    inject_in_braid: Step | None = None  # for a failure that does not apply to Kafka
+    check: Step | None = None  # on Braid, while the failure lasts
+    repair: Step | None = None  # on Braid, besides healing the network; it also checks the recovery
     goal_seconds: float | None = GOAL_SECONDS
     resumes_together: bool = False  # transactions must not wait much longer than writes
     tunes_clients: bool = False  # with the timeouts that the manual recommends
@@ -32,40 +32,40 @@ def others(victim: int) -> list[int]:
     return [node_id for node_id in IDS if node_id != victim]
 
 
-def isolate(cluster: NetworkedCluster, victim: int) -> None:
+def isolate(cluster: ThreeHosts, victim: int) -> None:
     cluster.cut_from_quorum(victim)
     cluster.cut_from_peers(victim, others(victim))
 
 
-def cut_one_way(cluster: NetworkedCluster, victim: int) -> None:
+def cut_one_way(cluster: ThreeHosts, victim: int) -> None:
     """In Braid, the victim has the lower id, so it has opened the replication stream, which survives."""
-    cluster.network.block(cluster.hosts[others(victim)[0]], cluster.hosts[victim], PEER_PORT)
+    cluster.network.block(cluster.hosts[others(victim)[0]], cluster.hosts[victim], INTERNAL_PORT)
 
 
-def block_peers(cluster: NetworkedCluster, victim: int) -> None:
+def block_peers(cluster: ThreeHosts, victim: int) -> None:
     """In Braid, the victim has the lowest id, so all its replication streams survive."""
     for caller in others(victim):
-        cluster.network.block(cluster.hosts[caller], cluster.hosts[victim], PEER_PORT)
+        cluster.network.block(cluster.hosts[caller], cluster.hosts[victim], INTERNAL_PORT)
 
 
 def kill_with_dns(ignored_share: float) -> Step:
-    def inject(cluster: NetworkedCluster, victim: int) -> None:
+    def inject(cluster: ThreeHosts, victim: int) -> None:
         cluster.network.dns.ignored_share = ignored_share
         cluster.kill_node(victim)
     return inject
 
 
-def unplug(cluster: NetworkedCluster, victim: int) -> None:
+def unplug(cluster: ThreeHosts, victim: int) -> None:
     cluster.network.unplug(cluster.hosts[victim])
     cluster.kill_node(victim)
 
 
-def check_unready(cluster: NetworkedBraid, victim: int) -> None:
+def check_unready(cluster: ThreeHosts, victim: int) -> None:
     assert cluster.brokers[victim].readiness(), f"broker {victim} claims to be ready"
     assert "has lost" not in cluster.brokers[victim].log(), f"broker {victim} claims that records were lost"
 
 
-def check_clients_have_left(cluster: NetworkedBraid, victim: int) -> None:
+def check_clients_have_left(cluster: ThreeHosts, victim: int) -> None:
     def requests() -> float:
         return float(Page(cluster.brokers[victim].http_get("/metrics")).sum("kafka_network_requestmetrics_requests_total"))
 
@@ -76,68 +76,69 @@ def check_clients_have_left(cluster: NetworkedBraid, victim: int) -> None:
     assert rate < STRAY_REQUESTS_PER_SECOND_MAX, f"broker {victim} gets {rate:.0f} requests a second"
 
 
-def check_leads_nothing(cluster: NetworkedBraid, victim: int) -> None:
+def check_leads_nothing(cluster: ThreeHosts, victim: int) -> None:
     topics = cluster.admin(victim).metadata(None)["topics"]
     assert all(partition["leader_id"] != victim for topic in topics for partition in topic["partitions"]), f"broker {victim} still leads"
     assert len(set(isr_count(cluster, victim))) == 1, f"broker {victim} has left an ISR"
 
 
-def check_isolation(cluster: NetworkedBraid, victim: int) -> None:
+def check_isolation(cluster: ThreeHosts, victim: int) -> None:
     check_unready(cluster, victim)
     logs = "".join(cluster.brokers[node_id].log() for node_id in others(victim))
     assert "a leader has been replaced meanwhile" in logs, "the calls to the old leader waited for their timeout"
 
 
-def check_no_recovery_is_logged(cluster: NetworkedBraid, victim: int) -> None:
+def check_no_recovery_is_logged(cluster: ThreeHosts, victim: int) -> None:
     for node_id in others(victim):
         assert f"reachable again broker={victim}" not in cluster.brokers[node_id].log(), f"broker {node_id} takes a dead broker for recovered"
 
 
-def check_one_way_cut(cluster: NetworkedBraid, victim: int) -> None:
+def check_one_way_cut(cluster: ThreeHosts, victim: int) -> None:
     caller = cluster.brokers[others(victim)[0]]
     assert "the stream works, but requests fail" in caller.log(), f"broker {caller.id} has not logged the cut"
     assert unreachable_counts(cluster) == [1, 1, 0], "only the two ends must count an unreachable broker"
     assert len(set(isr_count(cluster, victim))) == 1, f"broker {victim} has left an ISR"
 
 
-def unreachable_counts(cluster: NetworkedBraid) -> list[float]:
+def unreachable_counts(cluster: ThreeHosts) -> list[float]:
     return [Page(broker.http_get("/metrics")).value("braid_replication_unreachable_brokers") for broker in cluster.brokers.values()]
 
 
-def await_reachability(cluster: NetworkedBraid, _victim: int) -> None:
+def await_reachability(cluster: ThreeHosts, _victim: int) -> None:
     wait_until(lambda: not any(unreachable_counts(cluster)), "all brokers to reach each other", poll_seconds=0.5)
 
 
-def isr_count(cluster: NetworkedBraid, victim: int) -> tuple[int, int]:
+def isr_count(cluster: ThreeHosts, victim: int) -> tuple[int, int]:
     """In how many ISRs the victim is, and how many there are."""
     isrs = [partition["isr_nodes"] for topic in cluster.admin(others(victim)[0]).metadata(None)["topics"] for partition in topic["partitions"]]
     return sum(victim in isr for isr in isrs), len(isrs)
 
 
-def check_outside_isrs(cluster: NetworkedBraid, victim: int) -> None:
+def check_outside_isrs(cluster: ThreeHosts, victim: int) -> None:
     assert isr_count(cluster, victim)[0] == 0, f"broker {victim} is still in an ISR"
 
 
-def await_return(cluster: NetworkedBraid, victim: int) -> None:
+def await_return(cluster: ThreeHosts, victim: int) -> None:
     wait_until(lambda: len(set(isr_count(cluster, victim))) == 1 and not cluster.brokers[victim].readiness(), f"broker {victim} to rejoin all ISRs",
                RECOVERY_SECONDS, poll_seconds=0.5)
 
 
-def repair_disk(cluster: NetworkedBraid, victim: int) -> None:
+def repair_disk(cluster: ThreeHosts, victim: int) -> None:
     cluster.faults.end("sync-milliseconds")
     await_return(cluster, victim)
 
 
-def free_etcd(cluster: NetworkedBraid, victim: int) -> None:
+def free_etcd(cluster: ThreeHosts, victim: int) -> None:
     """Runs the manual's commands."""
-    revision = cluster.members[0].call("maintenance/status", {})["header"]["revision"]
-    for member, command in [(cluster.members[0], f"compact {revision}"), *((each, "defrag") for each in cluster.members), (cluster.members[0], "alarm disarm")]:
+    first = cluster.etcd.members[0]
+    revision = first.call("maintenance/status", {})["header"]["revision"]
+    for member, command in [(first, f"compact {revision}"), *((each, "defrag") for each in cluster.etcd.members), (first, "alarm disarm")]:
         subprocess.run(["etcdctl", f"--endpoints={member.url}", *command.split()], check=True, capture_output=True, timeout=TIMEOUT_SECONDS,
                        env=clean_environment())
     assert cluster.admin(victim).create("after-the-alarm", 1, len(IDS)) == 0
 
 
-def check_alarm_is_reported(cluster: NetworkedBraid, victim: int) -> None:
+def check_alarm_is_reported(cluster: ThreeHosts, victim: int) -> None:
     for broker in cluster.brokers.values():
         assert "etcdctl alarm disarm" in broker.log(), f"broker {broker.id} has not logged the alarm"
         assert Page(broker.http_get("/metrics")).value("braid_metadata_available") == 0

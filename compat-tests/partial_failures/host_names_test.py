@@ -3,18 +3,21 @@
 import contextlib
 import unittest
 
+from harness.cluster import ClusterBroker
 from harness.host_network import missing_requirement
 from harness.http_pages import Page
-from harness.networked_clusters import HostedBroker, NetworkedBraid
+from harness.products import LAYOUT_ONLY, Braid
 from harness.server_process import wait_until
+from partial_failures.three_hosts import ThreeHosts
 from partial_failures.traffic import TRANSACTION, key_coordinated_by
 
+BRAID = Braid(defaults=LAYOUT_ONLY)
 REASSIGNED = "the server at its last known address is not the expected one"
 REQUESTS = "kafka_network_requestmetrics_requests_total"
 STREAM_TO_3 = "stream established broker=3"
-PLAIN = {"listener.security.protocol.map": "CLIENT:PLAINTEXT,PEER:SASL_PLAINTEXT", "sasl.enabled.mechanisms": "PLAIN",
+PLAIN = {"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,INTERNAL:SASL_PLAINTEXT", "sasl.enabled.mechanisms": "PLAIN",
          "sasl.mechanism.inter.broker.protocol": "PLAIN",
-         "listener.name.peer.plain.sasl.jaas.config":
+         "listener.name.internal.plain.sasl.jaas.config":
              'org.apache.kafka.common.security.plain.PlainLoginModule required username="broker" password="secret" user_broker="secret";'}
 
 
@@ -37,7 +40,7 @@ def commit_empty_transaction(coordinator, transactional_id, topic):
 @unittest.skipIf(missing_requirement(), missing_requirement())
 class HostNames(unittest.TestCase):
     def test_a_remembered_address_is_used_only_while_the_same_broker_is_there(self):
-        with NetworkedBraid(etcd_members=1) as cluster:
+        with ThreeHosts(BRAID, etcd_members=1) as cluster:
             one, three, old_host, dns = cluster.brokers[1], cluster.brokers[3], cluster.hosts[3], cluster.network.dns
             await_streams_to_3(cluster, 1)
             del dns.addresses[old_host.name]  # the lookup fails, instead of hanging
@@ -48,10 +51,10 @@ class HostNames(unittest.TestCase):
 
             dns.ignored_names.add(old_host.name)
             three.stop()
-            with contextlib.closing(HostedBroker(cluster.directory / "stranger", 3, old_host)) as stranger:
-                stranger.settings["listener.security.protocol.map"] = three.settings["listener.security.protocol.map"]
+            with contextlib.closing(ClusterBroker(cluster.directory / "stranger", 3, network=cluster.network)) as stranger:
+                stranger.move_to(old_host)
                 stranger.start()
-                new_host = cluster.network.add("broker-3")
+                new_host = cluster.network.add("broker-3", 3)
                 three.move_to(new_host)
                 three.start()
                 one.logged(REASSIGNED)
@@ -59,7 +62,7 @@ class HostNames(unittest.TestCase):
                 await_streams_to_3(cluster, 3)
 
     def test_calls_follow_a_name_that_had_the_address_of_another_broker(self):
-        with NetworkedBraid(etcd_members=1) as cluster:
+        with ThreeHosts(BRAID, etcd_members=1) as cluster:
             dns, one = cluster.network.dns, cluster.admin(1)
             wait_until(lambda: len(one.metadata()["brokers"]) == 3, "all brokers")
             self.assertEqual(one.create("t", on=[[3]]), 0)
@@ -72,7 +75,7 @@ class HostNames(unittest.TestCase):
             wait_until(lambda: cluster.admin(3).fetch("t")["high_watermark"] == 1, "broker 3 to get the marker", poll_seconds=0.25)
 
     def test_a_plain_password_is_not_sent_to_a_remembered_address_without_tls(self):
-        with NetworkedBraid(settings=PLAIN, etcd_members=1) as cluster:
+        with ThreeHosts(BRAID, PLAIN, etcd_members=1) as cluster:
             await_streams_to_3(cluster, 1)
             del cluster.network.dns.addresses["broker-3.test"]
             cluster.brokers[3].stop()
@@ -83,11 +86,8 @@ class HostNames(unittest.TestCase):
             await_streams_to_3(cluster, 2)
 
     def test_a_remembered_address_is_used_only_while_the_same_etcd_is_there(self):
-        cluster = NetworkedBraid(settings={"broker.session.timeout.ms": 60_000}, etcd_members=1)
-        for broker in cluster.brokers.values():
-            broker.arguments = ["--log-level", "debug"]
-        with cluster:
-            member, = cluster.members
+        with ThreeHosts(Braid(arguments=["--log-level", "debug"], defaults=LAYOUT_ONLY), {"broker.session.timeout.ms": 60_000}, etcd_members=1) as cluster:
+            member, = cluster.etcd.members
             cluster.network.dns.ignored_share = 1
             member.kill()
             member.start()

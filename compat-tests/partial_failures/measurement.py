@@ -5,12 +5,13 @@ import math
 import sys
 import time
 
-from harness.networked_clusters import NetworkedBraid, NetworkedCluster
+from harness.products import Braid
 from harness.server_process import TIMEOUT_FACTOR, TIMEOUT_SECONDS, wait_until
 from partial_failures import page
 from partial_failures.failures import Failure
 from partial_failures.gaps import gap
 from partial_failures.limits import OBSERVED_SECONDS_MIN, SLACK, STEADY_SECONDS, TOGETHER_SECONDS
+from partial_failures.three_hosts import ThreeHosts
 from partial_failures.traffic import CLIENTS, INDEXES, OPERATIONS, POLL_SECONDS, Traffic
 
 CLIENT_LOG_CHARACTERS = 3000
@@ -46,7 +47,7 @@ def missed_goals(failure: Failure, gaps: dict[str, float]) -> list[str]:
     return [f"{name}: the gap is longer than {allowed[name]} s" for name, seconds in gaps.items() if seconds > allowed[name]]
 
 
-def measure(cluster: NetworkedCluster, failure: Failure, seconds_max: float) -> Result:
+def measure(cluster: ThreeHosts, failure: Failure, seconds_max: float) -> Result:
     """Only lost records are a problem on Kafka."""
     victim = cluster.admin(1).controller()
     traffic = Traffic(cluster, victim, page.client_timeouts() if failure.tunes_clients else {})
@@ -55,11 +56,11 @@ def measure(cluster: NetworkedCluster, failure: Failure, seconds_max: float) -> 
     began = time.monotonic()
     if failure.inject:
         failure.inject(cluster, victim)
-    elif failure.inject_in_braid and isinstance(cluster, NetworkedBraid):
+    elif failure.inject_in_braid and isinstance(cluster.product, Braid):
         failure.inject_in_braid(cluster, victim)
     result = Result(observe(traffic, began, seconds_max), [], cluster.log_ends())
     result.logs += "".join(f"\n--- {client}\n{traffic.log_path(client).read_text()[-CLIENT_LOG_CHARACTERS:]}" for client in CLIENTS)
-    if isinstance(cluster, NetworkedBraid):
+    if isinstance(cluster.product, Braid):
         result.problems += missed_goals(failure, result.gaps)
         if any("operation=WriteTxnMarkers" in broker.log() for broker in cluster.brokers.values()):
             result.problems.append("requests between brokers are in the audit log")
@@ -70,7 +71,7 @@ def measure(cluster: NetworkedCluster, failure: Failure, seconds_max: float) -> 
             result.problems.append(str(problem))
     traffic.stop()
     cluster.network.heal()
-    if failure.repair and isinstance(cluster, NetworkedBraid):
+    if failure.repair and isinstance(cluster.product, Braid):
         failure.repair(cluster, victim)
     if lost := traffic.lost_records():
         result.problems.append(f"{len(lost)} records are lost, such as {lost[:5]}")

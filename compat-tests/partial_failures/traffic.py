@@ -12,9 +12,9 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from harness import fetched
 from harness.cluster_admin import PREFERRED
-from harness.networked_clusters import IDS, NetworkedCluster
 from harness.server_process import TIMEOUT_SECONDS, wait_until
 from partial_failures.gaps import is_steady
+from partial_failures.three_hosts import IDS, ThreeHosts
 
 CLIENTS = ("librdkafka", "Java")
 OPERATIONS = ("writes", "reads", "transactions")
@@ -32,7 +32,7 @@ def commands() -> dict[str, list[str]]:
     return {"librdkafka": [str(fetched.python()), "-B", str(fetched.HERE / "drivers/confluent_steady.py")], "Java": fetched.java("clients.Steady")}
 
 
-def create_topics(cluster: NetworkedCluster) -> None:
+def create_topics(cluster: ThreeHosts) -> None:
     """Each broker leads one partition of each topic, also of the internal ones."""
     admin = cluster.admin(IDS[0])
     wait_until(lambda: len(admin.metadata()["brokers"]) == len(IDS), "all brokers")
@@ -53,7 +53,7 @@ def create_topics(cluster: NetworkedCluster) -> None:
         wait_until(functools.partial(is_spread, topic), f"each broker to lead a partition of {topic}", poll_seconds=POLL_SECONDS)
 
 
-def key_coordinated_by(cluster: NetworkedCluster, node_id: int, key_type: int, prefix: str) -> str:
+def key_coordinated_by(cluster: ThreeHosts, node_id: int, key_type: int, prefix: str) -> str:
     keys = (f"{prefix}-{number}" for number in itertools.count())
 
     def try_next() -> str:
@@ -66,7 +66,7 @@ def key_coordinated_by(cluster: NetworkedCluster, node_id: int, key_type: int, p
 class Traffic:
     """Runs until stop(), or until the cluster ends. The groups have their coordinator on `victim`."""
 
-    def __init__(self, cluster: NetworkedCluster, victim: int, settings: Mapping[str, Sequence[str]]) -> None:
+    def __init__(self, cluster: ThreeHosts, victim: int, settings: Mapping[str, Sequence[str]]) -> None:
         self._cluster = cluster
         self.successes: dict[Stream, list[float]] = {stream: [] for stream in itertools.product(CLIENTS, OPERATIONS, INDEXES)}
         self._acknowledged: list[str] = []  # as the lines of the dump
@@ -90,7 +90,7 @@ class Traffic:
 
     def lost_records(self) -> list[str]:
         """After stop(): the acknowledged or committed records that the cluster lacks, and those of incomplete transactions."""
-        live = ",".join(address for address, server in zip(self._cluster.bootstrap.split(","), self._cluster.processes.values(), strict=True) if server.running)
+        live = ",".join(broker.address for broker in self._cluster.brokers.values() if broker.running)
         dump = subprocess.run([*commands()["librdkafka"], live, "--dump", ",".join(self._transactional_ids)], capture_output=True, text=True,
                               timeout=2 * TIMEOUT_SECONDS, check=False)
         assert dump.returncode == 0, dump.stderr[-2000:]
