@@ -1,12 +1,10 @@
 """A connection with a user and a client id, which can also pipeline requests."""
 
-import io
 import socket
 from typing import Any, Self
 
 from harness.broker import PATIENCE_SECONDS
-from harness.schema_client import Codec, Fields, api_named
-from harness.wire import frame, header
+from harness.schema_client import Fields, request, response_of
 
 
 def password_of(user: str) -> str:
@@ -26,18 +24,13 @@ class UserClient:
                 raise PermissionError(f"{user} cannot log in")
 
     def send(self, api: str, version: int, /, **fields: Any) -> None:
-        request = api_named(api).messages[0]
-        codec = Codec(request, version)
-        self.socket.sendall(frame(header(api_named(api).key, version, 0, self.client_id, codec.flexible) + codec.write_struct(request.fields, fields)))
+        self.socket.sendall(request(api, version, fields, 0, self.client_id))
 
     def receive(self, api: str, version: int) -> Fields:
         size = self.input.read(4)
         if not size:
             raise ConnectionError("closed by the broker")
-        response = api_named(api).messages[1]
-        codec = Codec(response, version)
-        header_bytes = 5 if codec.flexible and api != "api_versions" else 4
-        return codec.read_struct(response.fields, io.BytesIO(self.input.read(int.from_bytes(size))[header_bytes:]))
+        return response_of(api, version, self.input.read(int.from_bytes(size)))
 
     def call(self, api: str, version: int, /, **fields: Any) -> Fields:
         self.send(api, version, **fields)

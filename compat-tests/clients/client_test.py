@@ -41,7 +41,7 @@ class WithClient(unittest.TestCase):
             self.skipTest(f"the broker doesn't serve {missing}")
 
     def made(self, partitions=1):
-        raw.create_topic(self.broker.port, self.topic, partitions)
+        create_topic(self.broker.port, self.topic, partitions)
         return self.topic
 
     def expect(self, read, written, first=0):

@@ -3,9 +3,9 @@
 import sys
 import unittest
 
-import raw
 from client_program import ClientProgram, available, enter
 from harness.broker import Broker
+from harness.records_on_the_wire import create_topic
 from records import odd
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
@@ -30,7 +30,7 @@ class Crosswise(unittest.TestCase):
     def test_every_client_reads_what_every_client_writes(self):
         for writer in self.clients:
             for codec in CODECS:
-                raw.create_topic(self.broker.port, topic_of(writer.name, codec), 1)
+                create_topic(self.broker.port, topic_of(writer.name, codec), 1)
                 writer.produce(topic_of(writer.name, codec), self.written[writer.name], codec=codec)
         compared = sum(self.compare(writer, codec) for writer in self.clients for codec in CODECS)
         self.assertEqual(compared, sum(map(len, self.written.values())) * len(self.clients) * len(CODECS))

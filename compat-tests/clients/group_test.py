@@ -6,7 +6,6 @@ import signal
 import tempfile
 import unittest
 
-import raw
 from client_program import ClientProgram, chosen, enter
 from harness.broker import Broker, eventually
 from harness.records_on_the_wire import create_topic
@@ -31,7 +30,7 @@ class WithClient(unittest.TestCase):
     def setUp(self):
         number = next(self.numbers)
         self.topic, self.group = f"topic-{number}", f"group-{number}"
-        raw.create_topic(self.broker.port, self.topic, PARTITIONS)
+        create_topic(self.broker.port, self.topic, PARTITIONS)
         self.present = []
 
     def tearDown(self):
@@ -136,7 +135,7 @@ class Killed(unittest.TestCase):
         with tempfile.TemporaryDirectory(prefix="braid-") as directory:
             settings = {**SETTINGS, "log.dirs": directory}
             with Broker(settings) as broker, ClientProgram(NAME, broker.port) as client:
-                raw.create_topic(broker.port, "t", 1)
+                create_topic(broker.port, "t", 1)
                 client.produce("t", numbered(10, "before"))
                 client.subscribe("a", "g", ["t"])
                 self.assertEqual([offset for _, offset, _ in client.consume("a", 10)], list(range(10)))

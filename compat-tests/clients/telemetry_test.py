@@ -3,10 +3,10 @@
 import json
 import unittest
 
-import raw
 from client_program import ClientProgram, chosen
 from harness.broker import Broker, eventually
 from harness.http_pages import ON, get, scrape
+from harness.records_on_the_wire import create_topic
 from harness.telemetry_calls import subscribe
 from records import Record
 
@@ -25,7 +25,7 @@ class Telemetry(unittest.TestCase):
     def start(self):
         settings = {"group.initial.rebalance.delay.ms": "100", "offsets.topic.num.partitions": "1", "message.max.bytes": "10000"}
         self.broker = self.enterContext(Broker(ON | settings))
-        raw.create_topic(self.broker.port, "orders", 1)
+        create_topic(self.broker.port, "orders", 1)
         subscribe(self.broker.port, configs={"metrics": "*", "interval.ms": "200"})
         client = self.enterContext(ClientProgram(NAME, self.broker.port))
         client.subscribe("member", "billing", ["orders"])

@@ -14,6 +14,7 @@ from harness.disks import BATCH, MIB, small_disk
 from harness.faults import Faults
 from harness.http_pages import scrape
 from harness.records_on_the_wire import produce_request, record_batch
+from harness.schema_client import call_routed
 from harness.server_process import wait_until
 from harness.wire import Client
 
@@ -68,10 +69,8 @@ def write(broker, topic, batch=ONE_RECORD):
 
 def write_to_leader(cluster, topic):
     """The leader may still change: in `async`, it moves back once the last writable leader is in sync."""
-    def accepted():
-        leader = cluster.brokers.get(calls.leadership(cluster.brokers[2].port, topic).leader)
-        return leader and calls.produce(leader.port, {topic: ONE_RECORD})[0].error == 0
-    wait_until(accepted, f"the leader of {topic} to accept a write")
+    data = [{"name": topic, "partition_data": [{"records": ONE_RECORD}]}]
+    call_routed(cluster.brokers[2].port, "produce", 10, {"acks": -1, "timeout_ms": 30_000, "topic_data": data})
 
 
 def gauge(broker, name):

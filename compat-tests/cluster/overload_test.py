@@ -11,13 +11,12 @@ import struct
 import time
 import unittest
 
+from harness import schema_client
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
 from harness.cluster_calls import append, await_isr, create
 from harness.config_calls import TOPIC
-from harness.schema_client import Codec, api_named
 from harness.server_process import HOST, TIMEOUT_SECONDS, wait_until
-from harness.wire import frame, header
 
 PARTITIONS, CONNECTIONS, IN_FLIGHT, FLOOD_SECONDS = 3000, 1500, 5, 7
 OWN_LISTENER = {"listeners": f"PLAINTEXT://{HOST}:{{port}},INTERNAL://{HOST}:{{internal_port}}",
@@ -30,9 +29,7 @@ def setUpModule():
 
 
 def encoded(api, version, **fields):
-    request = api_named(api).messages[0]
-    codec = Codec(request, version)
-    return frame(header(api_named(api).key, version, flexible=codec.flexible) + codec.write_struct(request.fields, fields))
+    return schema_client.request(api, version, fields)
 
 
 def connect_without_waiting(port):

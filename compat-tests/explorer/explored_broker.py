@@ -10,10 +10,11 @@ import struct
 import time
 import urllib.parse
 
+from braid_compat.protocol.records import Record, encode_records
 from harness.broker import PATIENCE_SECONDS, Broker, eventually
 from harness.config_calls import TOPIC, alter
 from harness.group_calls import GroupClient
-from harness.records_on_the_wire import batch_around, create_topic, produce, varint
+from harness.records_on_the_wire import batch_around, create_topic, produce
 from harness.transaction_calls import Producer, Session
 from harness.wire import Client, text
 
@@ -22,16 +23,9 @@ SETTINGS = {"http.listener": "127.0.0.1:0", "offsets.topic.num.partitions": 2, "
             "group.initial.rebalance.delay.ms": 0, "log.retention.check.interval.ms": 100, "log.cleaner.backoff.ms": 100, "log.initial.task.delay.ms": 0}
 
 
-def field(data):
-    return varint(-1) if data is None else varint(len(data)) + data
-
-
 def batch(records, timestamp=NOW, compressed=False):
     """Each record is (key, value, tag). The tag goes into the header `kind`."""
-    body = b""
-    for delta, (key, value, tag) in enumerate(records):
-        record = b"\0\0" + varint(delta) + field(key) + field(value) + varint(1) + field(b"kind") + field(tag)
-        body += varint(len(record)) + record
+    body = encode_records([Record(key, value, (("kind", tag),), timestamp) for key, value, tag in records])
     return batch_around(gzip.compress(body) if compressed else body, len(records), timestamp, compressed)
 
 

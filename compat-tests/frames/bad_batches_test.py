@@ -8,6 +8,7 @@ import struct
 import unittest
 
 from harness.broker import Broker
+from braid_compat.protocol.batch_encoding import varint
 from braid_compat.strict.odd_batches import (
     BAD_CODECS,
     INVALID_RECORD,
@@ -20,7 +21,7 @@ from braid_compat.strict.odd_batches import (
     batch,
     records,
 )
-from harness.records_on_the_wire import PRODUCE, create_topic, produce, varint
+from harness.records_on_the_wire import PRODUCE, create_topic, produce
 from harness.wire import Client, frame, header, text
 
 METADATA = 3

@@ -6,18 +6,18 @@ The full disk is a small tmpfs; the others are a library between the broker and 
 import os
 import pathlib
 import select
-import struct
 import tempfile
 import unittest
 
+from harness import schema_client
 from harness.broker import PATIENCE_SECONDS, Broker, eventually
 from harness.disks import BATCH, MIB, STORAGE_ERROR, fill, small_disk, until_refused
 from harness.faults import Faults
 from harness.group_calls import GroupClient
 from harness.records_on_the_wire import create_topic, delete_records, delete_topic, fetch, produce, produce_error, produce_request, record_batch
-from harness.wire import Client, api_versions, frame, header
+from harness.wire import Client, api_versions
 
-ALL_TOPICS = frame(header(3, 1) + struct.pack(">i", -1))
+ALL_TOPICS = schema_client.request("metadata", 1, {"topics": None})
 HELD_BACK_SECONDS = 1  # a broker that has taken nothing for so long takes no more
 
 

@@ -2,37 +2,34 @@
 
 import pathlib
 import shutil
-import struct
 import tempfile
 import unittest
 
 from harness.broker import LAYOUT, Broker, eventually
 from harness.group_calls import COORDINATOR_LOAD_IN_PROGRESS, GroupClient, Refused
 from harness.records_on_the_wire import create_topic, delete_records, delete_topic, fetch, produce, record_batch
-from harness.wire import Client, frame, header, text
+from harness.schema_client import call, first_error
+from harness.wire import Client
 
-LIST_OFFSETS, INIT_PRODUCER_ID, DESCRIBE_CONFIGS, TOPIC = 2, 22, 32, 2
+TOPIC = 2
 EARLIEST = -2
 AFTER_EPOCH = 8 + 4 + 4  # what a batch has before it is its place in the log
 KILLS = 3
 
 
-def ask(client, key, version, body):
-    client.send(frame(header(key, version) + body))
-    return client.receive_frame()[4:]
+def ask(client, api, version, **fields):
+    response = call(client, api, version, fields)
+    assert not first_error(response), response
+    return response
 
 
 def first_offset(client, name):
-    answer = ask(client, LIST_OFFSETS, 1, struct.pack(">ii", -1, 1) + text(name) + struct.pack(">iiq", 1, 0, EARLIEST))
-    error, _, offset = struct.unpack(">hqq", answer[-18:])
-    assert error == 0, error
-    return offset
+    topics = [{"name": name, "partitions": [{"timestamp": EARLIEST}]}]
+    return ask(client, "list_offsets", 1, replica_id=-1, topics=topics)["topics"][0]["partitions"][0]["offset"]
 
 
 def producer_id(client):
-    _, error, number, _ = struct.unpack(">ihqh", ask(client, INIT_PRODUCER_ID, 0, struct.pack(">hi", -1, 60_000)))
-    assert error == 0, error
-    return number
+    return ask(client, "init_producer_id", 0, transactional_id=None, transaction_timeout_ms=60_000)["producer_id"]
 
 
 def committed(client, group, topic):
@@ -101,8 +98,8 @@ class AfterAKill(unittest.TestCase):
             self.assertEqual(first_offset(client, "t"), 7)
             self.assertEqual(eventually(lambda: committed(client, "g", "t"), "the groups are loaded"), {0: 3})
             self.assertEqual(produce(client, "t", 0, batch=retried).offset, 1000, "it is a retry")
-            all_of_t = struct.pack(">ib", 1, TOPIC) + text("t") + struct.pack(">ib", -1, 0)
-            self.assertIn(b"12345678", ask(client, DESCRIBE_CONFIGS, 1, all_of_t), "its configuration")
+            described, = ask(client, "describe_configs", 1, resources=[{"resource_type": TOPIC, "resource_name": "t", "configuration_keys": None}])["results"]
+            self.assertIn("12345678", [each["value"] for each in described["configs"]], "its configuration")
 
     def test_no_producer_id_is_given_twice(self):
         given = [producer_id(client) for _, client in self.starts() for _ in range(10)]

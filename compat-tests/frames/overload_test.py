@@ -9,8 +9,9 @@ import time
 import unittest
 import zlib
 
+from braid_compat.protocol.batch_encoding import varint
 from harness.broker import PATIENCE_SECONDS, SANITIZED, Broker
-from harness.records_on_the_wire import batch_around, create_topic, fetch, fetch_request, produce, produce_error, produce_request, record_batch, varint
+from harness.records_on_the_wire import batch_around, create_topic, fetch, fetch_request, produce, produce_error, produce_request, record_batch
 from harness.wire import Client, api_versions
 
 MIB = 1 << 20

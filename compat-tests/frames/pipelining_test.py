@@ -11,22 +11,13 @@ import unittest
 
 from harness.broker import LOOPS, SANITIZED, Broker, eventually
 from harness.faults import Faults
-from harness.group_calls import OFFSET_COMMIT, OFFSET_FETCH, GroupClient, Refused
+from harness.group_calls import GroupClient, Refused, commit_request, offset_fetch_request
 from harness.http_pages import scrape
 from harness.records_on_the_wire import create_topic, produce, produce_error, produce_request, record_batch
-from harness.wire import Client, api_versions, frame, header, text
+from harness.wire import Client, api_versions, frame, header
 
 MIB = 1 << 20
 SETTINGS = {"http.listener": "127.0.0.1:0", "offsets.topic.num.partitions": 3}
-
-
-def commit_request(group, offset, correlation_id):
-    body = text(group) + struct.pack(">i", -1) + text("") + text(None) + struct.pack(">i", 1) + text("t")
-    return frame(header(OFFSET_COMMIT, 7, correlation_id) + body + struct.pack(">iiqi", 1, 0, offset, -1) + text(""))
-
-
-def offset_fetch_request(group):
-    return frame(header(OFFSET_FETCH, 5) + text(group) + struct.pack(">i", 1) + text("t") + struct.pack(">ii", 1, 0))
 
 
 def coordinator_client(broker, *groups):
@@ -107,17 +98,17 @@ class Pipelining(unittest.TestCase):
 
     def test_offset_commits_share_fsyncs_and_keep_their_order(self):
         count, groups = 4000, ("a", "b")
-        requests = b"".join(commit_request(groups[number % 2], number, number) for number in range(count))
+        requests = b"".join(commit_request(groups[number % 2], "t", {0: number}, correlation_id=number) for number in range(count))
         with Faults() as faults, Broker(SETTINGS, environment=faults.environment) as broker:
             create_topic(broker.port, "t", partitions=1)
             client = coordinator_client(broker, *groups)
             faults.begin("sync-milliseconds", 100)
             before = fsyncs(broker)
-            with sending([client], requests + b"".join(map(offset_fetch_request, groups))):
+            with sending([client], requests + b"".join(offset_fetch_request(group, "t", [0]) for group in groups)):
                 for number in range(count):
                     response = client.receive_frame()
                     self.assertEqual((struct.unpack_from(">i", response)[0], response[-2:]), (number, b"\0\0"))
-                offsets = [struct.unpack_from(">q", client.receive_frame(), 23)[0] for _ in groups]
+                offsets = [client.take_committed()[0] for _ in groups]
             self.assertEqual(offsets, [count - 2, count - 1], "an OffsetFetch waits for the commits before it")
             self.assertLessEqual(fsyncs(broker) - before, 200)
 

@@ -4,8 +4,9 @@ import struct
 import time
 import unittest
 
+from braid_compat.protocol.batch_encoding import crc32c
 from harness.broker import SANITIZED, Broker
-from harness.records_on_the_wire import crc32c, create_topic, fetch, produce, produce_request, record_batch
+from harness.records_on_the_wire import create_topic, fetch, produce, produce_request, record_batch
 from harness.wire import Client
 
 MIB = 1 << 20

@@ -6,13 +6,13 @@ import contextlib
 import os
 import pathlib
 import select
-import struct
 import tempfile
 import unittest
 
 from harness.broker import SANITIZED, Broker
-from harness.records_on_the_wire import FETCH, PRODUCE, PRODUCE_VERSION, create_topic, delete_topic, produce, record_batch
-from harness.wire import Client, frame, header, text
+from harness.records_on_the_wire import PRODUCE_VERSION, create_topic, delete_topic, produce, record_batch
+from harness.schema_client import call, request, response_of
+from harness.wire import Client
 
 MIB = 1 << 20
 SCALE = float(os.environ.get("BRAID_SCALE", 10 if os.environ.get("BRAID_FULL") else 0.1 if SANITIZED else 1))
@@ -31,43 +31,36 @@ def io_counter(broker, name):
 
 def interleave(broker, partitions, rounds, batch=BATCH):
     """Appends one batch to each partition of "t" in turn."""
-    body = struct.pack(">hhii", -1, 1, 60_000, 1) + text("t") + struct.pack(">i", partitions)
-    body += b"".join(struct.pack(">ii", partition, len(batch)) + batch for partition in range(partitions))
-    request = frame(header(PRODUCE, PRODUCE_VERSION) + body)
+    data = [{"name": "t", "partition_data": [{"index": index, "records": batch} for index in range(partitions)]}]
+    sent = request("produce", PRODUCE_VERSION, {"acks": 1, "timeout_ms": 60_000, "topic_data": data})
     window = max(1, 500 // partitions)
     with Client(broker.port) as client:
         for done in range(0, rounds, window):
             count = min(window, rounds - done)
-            client.send(request * count)
+            client.send(sent * count)
             for _ in range(count):
                 client.receive_frame()
 
 
-def fetch_many_request(partitions, limit=MIB, bytes_min=1, wait_ms=LONG_MS):
-    body = struct.pack(">iiiibi", -1, wait_ms, bytes_min, 50 * MIB, 0, 1) + text("t") + struct.pack(">i", len(partitions))
-    return frame(header(FETCH, 4) + body + b"".join(struct.pack(">iqi", partition, 0, limit) for partition in partitions))
+def fetch_fields(partitions, limit=MIB, bytes_min=1, wait_ms=LONG_MS):
+    topics = [{"topic": "t", "partitions": [{"partition": index, "partition_max_bytes": limit} for index in partitions]}]
+    return {"max_wait_ms": wait_ms, "min_bytes": bytes_min, "max_bytes": 50 * MIB, "topics": topics}
+
+
+def fetch_many_request(*arguments, **options):
+    return request("fetch", 4, fetch_fields(*arguments, **options))
 
 
 def receive_fetch(client):
     """(error, batch count) of each partition."""
-    response, at, results = client.receive_frame(), 19, []
-    while at < len(response):
-        _, error, _, _, _, size = struct.unpack_from(">ihqqii", response, at)
-        results.append((error, size // len(BATCH)))
-        at += 30 + size
-    return results
+    topic, = response_of("fetch", 4, client.receive_frame())["responses"]
+    return [(each["error_code"], len(each["records"]) // len(BATCH)) for each in topic["partitions"]]
 
 
 def session_fetch_sizes(client, partitions, bytes_min=1):
     """Opens a fetch session, and returns the record bytes of each partition."""
-    body = struct.pack(">iiiibiii", -1, LONG_MS, bytes_min, 50 * MIB, 0, 0, 0, 1) + text("t") + struct.pack(">i", partitions)
-    body += b"".join(struct.pack(">iqqi", partition, 0, -1, MIB) for partition in range(partitions))
-    client.send(frame(header(FETCH, 7) + body + struct.pack(">i", 0)))
-    response, at, sizes = client.receive_frame(), 25, []
-    while at < len(response):
-        sizes.append(struct.unpack_from(">ihqqqii", response, at)[-1])
-        at += 38 + sizes[-1]
-    return sizes
+    topic, = call(client, "fetch", 7, fetch_fields(range(partitions), bytes_min=bytes_min) | {"session_epoch": 0})["responses"]
+    return [len(each["records"]) for each in topic["partitions"]]
 
 
 class ResponseSize(unittest.TestCase):

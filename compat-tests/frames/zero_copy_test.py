@@ -17,7 +17,6 @@ from harness.disks import is_on_tmpfs
 from harness.faults import Faults
 from harness.http_pages import ON, scrape
 from harness.records_on_the_wire import (
-    batch_around,
     create_topic,
     delete_records,
     delete_topic,
@@ -27,7 +26,6 @@ from harness.records_on_the_wire import (
     produce_error,
     produce_request,
     record_batch,
-    varint,
 )
 from harness.schema_client import call
 from harness.secure_broker import TLS
@@ -285,8 +283,7 @@ class BothLayouts:
         resource.prlimit(self.broker.process.pid, resource.RLIMIT_AS, (4096 * MIB, 4096 * MIB))
         create_topic(self.broker.port, "t", 64, [("cleanup.policy", "compact"), ("max.compaction.lag.ms", "1"), ("segment.ms", "1")])
         for key in [0, *range(20)]:
-            record = b"\0\0\0" + varint(1) + bytes([key]) + varint(16_000) + b"t" * 16_000 + b"\0"
-            self.append("t", batch_around(varint(len(record)) + record, 1), 1, partitions=64)
+            self.append("t", record_batch(1, b"t" * 16_000, key=bytes([key])), 1, partitions=64)
 
         def first_offset(answer):
             return struct.unpack_from(">q", fetched(answer, "t")[1])[0]
@@ -302,8 +299,7 @@ class BothLayouts:
         self.assertLess(self.broker.resident_bytes("VmPeak"), 3072 * MIB)
 
     def test_records_that_are_compacted_during_a_send_arrive_intact(self):
-        record = b"\0\0\0" + varint(1) + b"k" + varint(16_000) + b"t" * 16_000 + b"\0"
-        keyed = batch_around(varint(len(record)) + record, 1)
+        keyed = record_batch(1, b"t" * 16_000, key=b"k")
         self.start({**SMALL_SOCKETS, **CLEANING})
         self.fill(keyed, 600)
         consumer = self.stall()

@@ -1,14 +1,12 @@
-"""The classic group protocol as plain bytes: FindCoordinator 2, JoinGroup 5, SyncGroup 3, Heartbeat 3, LeaveGroup 3, OffsetCommit 7,
-OffsetFetch 5, DeleteGroups 0, OffsetDelete 0."""
+"""The classic group protocol on one connection, request by request."""
 
 import collections
-import struct
 
-from harness.records_on_the_wire import fetch_request
-from harness.wire import Client, frame, header, text
+from harness.records_on_the_wire import FETCH_VERSION, fetch_request, stored_batches
+from harness.schema_client import first_error, request, response_of
+from harness.wire import Client
 
-OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR, JOIN_GROUP, HEARTBEAT, LEAVE_GROUP, SYNC_GROUP = 8, 9, 10, 11, 12, 13, 14
-DELETE_GROUPS, OFFSET_DELETE = 42, 47
+JOIN_VERSION, HEARTBEAT_VERSION, COMMIT_VERSION, OFFSET_FETCH_VERSION = 5, 3, 7, 5
 COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR = 14, 15, 16
 OFFSET_METADATA_TOO_LARGE, ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID, REBALANCE_IN_PROGRESS = 12, 22, 25, 27
 GROUP_ID_NOT_FOUND, MEMBER_ID_REQUIRED, GROUP_SUBSCRIBED_TO_TOPIC = 69, 79, 86
@@ -35,62 +33,39 @@ def refusal(call, *arguments, **more):
 Joined = collections.namedtuple("Joined", "error member_id generation members")
 
 
-def data(value):
-    return struct.pack(">i", len(value)) + value
+def commit_request(group, topic, offsets, generation=-1, member_id="", metadata="", correlation_id=7):
+    """`offsets` by partition."""
+    partitions = [{"partition_index": index, "committed_offset": offset, "committed_metadata": metadata} for index, offset in offsets.items()]
+    fields = {"group_id": group, "generation_id_or_member_epoch": generation, "member_id": member_id, "topics": [{"name": topic, "partitions": partitions}]}
+    return request("offset_commit", COMMIT_VERSION, fields, correlation_id)
 
 
-class Answer:
-    """Reads the fields of an answer in their order."""
-
-    def __init__(self, body):
-        self.body, self.at = body, 0
-
-    def number(self, kind):
-        value, = struct.unpack_from(">" + kind, self.body, self.at)
-        self.at += struct.calcsize(">" + kind)
-        return value
-
-    def bytes(self, length_kind="i"):
-        length = max(self.number(length_kind), 0)
-        self.at += length
-        return self.body[self.at - length:self.at]
-
-    def text(self):
-        return self.bytes("h").decode()
-
-    def skip_to_partition(self):
-        """From the begin of an answer about one partition to what it says of that, where throttle time, topics and partitions come first."""
-        for _ in range(2):
-            self.number("i")  # throttle time, topics
-        self.text()
-        for _ in range(2):
-            self.number("i")  # partitions, partition
-
-    def must_be_good(self):
-        if error := self.number("h"):
-            raise Refused(error)
+def offset_fetch_request(group, topic, partitions):
+    return request("offset_fetch", OFFSET_FETCH_VERSION, {"group_id": group, "topics": [{"name": topic, "partition_indexes": partitions}]})
 
 
 class GroupClient(Client):
     """One connection; ConnectionError when the broker is gone."""
 
-    def call(self, key, version, body):
-        return Answer(self.exchange_bytes(frame(header(key, version) + body)))
+    def call(self, api, version, /, **fields):
+        """Raises Refused if the response has an error."""
+        self.send(request(api, version, fields))
+        return self.take(api, version)
 
-    def exchange_bytes(self, request):
-        self.send(request)
-        return self.receive_answer()
+    def take(self, api, version):
+        response = response_of(api, version, self.receive_response())
+        if error := first_error(response):
+            raise Refused(error)
+        return response
 
-    def receive_answer(self):
+    def receive_response(self):
         try:
-            return self.receive_frame()[4:]
+            return self.receive_frame()
         except AssertionError as closed:
             raise ConnectionError from closed
 
     def find_coordinator(self, group):
-        answer = self.call(FIND_COORDINATOR, 2, text(group) + b"\0")
-        answer.number("i")
-        answer.must_be_good()
+        self.call("find_coordinator", 2, key=group)
 
     def join(self, group, member_id, session_ms, rebalance_ms, **more):
         """Member id, generation, and the ids of all members if this one leads; joins once more when it is only told its id."""
@@ -105,105 +80,59 @@ class GroupClient(Client):
             return joined[1:]
 
     def send_join(self, group, member_id, session_ms, rebalance_ms, instance=None, protocol_type="test", metadata=b""):
-        body = text(group) + struct.pack(">ii", session_ms, rebalance_ms) + text(member_id) + text(instance) + text(protocol_type)
-        self.send(frame(header(JOIN_GROUP, 5) + body + struct.pack(">i", 1) + text("even") + data(metadata)))
+        self.send(request("join_group", JOIN_VERSION, {
+            "group_id": group, "session_timeout_ms": session_ms, "rebalance_timeout_ms": rebalance_ms, "member_id": member_id,
+            "group_instance_id": instance, "protocol_type": protocol_type, "protocols": [{"name": "even", "metadata": metadata}]}))
 
     def take_join(self):
-        answer = Answer(self.receive_answer())
-        answer.number("i")
-        error, generation, _, leader = answer.number("h"), answer.number("i"), answer.text(), answer.text()
-        member_id = answer.text()
-        members = []
-        for _ in range(answer.number("i")):
-            members.append(answer.text())
-            answer.text()
-            answer.bytes()
-        return Joined(error, member_id, generation, members if leader == member_id else [])
+        joined = response_of("join_group", JOIN_VERSION, self.receive_response())
+        members = [each["member_id"] for each in joined["members"]] if joined["leader"] == joined["member_id"] else []
+        return Joined(joined["error_code"], joined["member_id"], joined["generation_id"], members)
 
     def sync(self, group, generation, member_id, assignments):
         """What the leader has given this member."""
-        body = text(group) + struct.pack(">i", generation) + text(member_id) + text(None) + struct.pack(">i", len(assignments))
-        answer = self.call(SYNC_GROUP, 3, body + b"".join(text(member) + data(part) for member, part in assignments.items()))
-        answer.number("i")
-        answer.must_be_good()
-        return answer.bytes()
+        parts = [{"member_id": member, "assignment": part} for member, part in assignments.items()]
+        return self.call("sync_group", 3, group_id=group, generation_id=generation, member_id=member_id, assignments=parts)["assignment"]
 
     def heartbeat(self, group, generation, member_id):
         self.send_heartbeat(group, generation, member_id)
         self.take_heartbeat()
 
     def send_heartbeat(self, group, generation, member_id):
-        self.send(frame(header(HEARTBEAT, 3) + text(group) + struct.pack(">i", generation) + text(member_id) + text(None)))
+        self.send(request("heartbeat", HEARTBEAT_VERSION, {"group_id": group, "generation_id": generation, "member_id": member_id}))
 
     def take_heartbeat(self):
-        answer = Answer(self.receive_answer())
-        answer.number("i")
-        answer.must_be_good()
+        self.take("heartbeat", HEARTBEAT_VERSION)
 
     def leave(self, group, member_id, instance=None):
         """An empty member id: whoever is the instance."""
-        answer = self.call(LEAVE_GROUP, 3, text(group) + struct.pack(">i", 1) + text(member_id) + text(instance))
-        answer.number("i")
-        answer.must_be_good()
-        for _ in range(answer.number("i")):
-            answer.text()
-            answer.text()
-            answer.must_be_good()
+        self.call("leave_group", 3, group_id=group, members=[{"member_id": member_id, "group_instance_id": instance}])
 
     def delete_group(self, group):
-        answer = self.call(DELETE_GROUPS, 0, struct.pack(">i", 1) + text(group))
-        for _ in range(2):
-            answer.number("i")  # throttle time, groups
-        answer.text()
-        answer.must_be_good()
+        assert self.call("delete_groups", 0, groups_names=[group])["results"]
 
     def delete_offset(self, group, topic, partition):
-        answer = self.call(OFFSET_DELETE, 0, text(group) + struct.pack(">i", 1) + text(topic) + struct.pack(">ii", 1, partition))
-        answer.must_be_good()
-        answer.skip_to_partition()
-        answer.must_be_good()
+        assert self.call("offset_delete", 0, group_id=group, topics=[{"name": topic, "partitions": [{"partition_index": partition}]}])["topics"]
 
     def commit(self, group, topic, offsets, generation=-1, member_id="", metadata=""):
-        """`offsets` by partition."""
-        body = text(group) + struct.pack(">i", generation) + text(member_id) + text(None)
-        body += struct.pack(">i", 1) + text(topic) + struct.pack(">i", len(offsets))
-        for partition, offset in offsets.items():
-            body += struct.pack(">iqi", partition, offset, -1) + text(metadata)
-        answer = self.call(OFFSET_COMMIT, 7, body)
-        answer.number("i")
-        for _ in range(answer.number("i")):
-            answer.text()
-            for _ in range(answer.number("i")):
-                answer.number("i")
-                answer.must_be_good()
+        self.send(commit_request(group, topic, offsets, generation, member_id, metadata))
+        self.take("offset_commit", COMMIT_VERSION)
 
     def committed(self, group, topic, partitions):
         """Offsets by partition; -1: none."""
-        body = text(group) + struct.pack(">i", 1) + text(topic) + struct.pack(">i", len(partitions))
-        answer = self.call(OFFSET_FETCH, 5, body + b"".join(struct.pack(">i", partition) for partition in partitions))
-        answer.number("i")
-        offsets = {}
-        for _ in range(answer.number("i")):
-            answer.text()
-            for _ in range(answer.number("i")):
-                partition, offset, _ = answer.number("i"), answer.number("q"), answer.number("i")
-                answer.text()
-                answer.must_be_good()
-                offsets[partition] = offset
-        answer.must_be_good()
-        return offsets
+        self.send(offset_fetch_request(group, topic, partitions))
+        return self.take_committed()
+
+    def take_committed(self):
+        topics = self.take("offset_fetch", OFFSET_FETCH_VERSION)["topics"]
+        return {each["partition_index"]: each["committed_offset"] for topic in topics for each in topic["partitions"]}
 
     def read(self, topic, partition, offset):
         """The offset behind what was read from there, and the high watermark."""
-        answer = Answer(self.exchange_bytes(fetch_request(topic, partition, offset, bytes_max=1 << 20)))
-        answer.skip_to_partition()
-        answer.must_be_good()
-        watermark = answer.number("q")
-        answer.number("q")
-        answer.number("i")  # no aborted transactions
-        batches = answer.bytes()
-        while batches:
-            base, size = struct.unpack_from(">qi", batches)
-            offset = max(offset, base + struct.unpack_from(">i", batches, 23)[0] + 1)
-            batches = batches[12 + size:]
-        return offset, watermark
+        self.send(fetch_request(topic, partition, offset, bytes_max=1 << 20))
+        result = self.take("fetch", FETCH_VERSION)["responses"][0]["partitions"][0]
+        return max([offset, *(each.end for each in stored_batches(result["records"]))]), result["high_watermark"]
+
+    def offset_at(self, topic, partition, timestamp):
+        topics = [{"name": topic, "partitions": [{"partition_index": partition, "timestamp": timestamp}]}]
+        return self.call("list_offsets", 1, replica_id=-1, topics=topics)["topics"][0]["partitions"][0]["offset"]

@@ -1,48 +1,48 @@
-"""Records and topics as plain bytes, for tests that need no client: Produce 7, Fetch 4, CreateTopics 2, DeleteTopics 1, DeleteRecords 0."""
+"""Records and topics on one connection, for tests that need no client: Produce 7, Fetch 4, CreateTopics 2, DeleteTopics 1, DeleteRecords 0."""
 
+import collections
 import dataclasses
 import gzip
 import struct
 
-from braid_compat.protocol.batch_encoding import crc32c, varint
-from harness.wire import Client, frame, header, text
+from braid_compat.protocol.records import HEADER, Record, encode_records, split_batches
+from braid_compat.strict import odd_batches
+from harness.schema_client import call, first_error, request, response_of
 
-PRODUCE, FETCH, CREATE_TOPICS, DELETE_TOPICS, DELETE_RECORDS = 0, 1, 19, 20, 21
-PRODUCE_VERSION = 7
+PRODUCE = 0
+PRODUCE_VERSION, FETCH_VERSION = 7, 4
+TIMEOUT_MS = 60_000
+
+Stored = collections.namedtuple("Stored", "base end attributes producer count data")
 
 
-def record_batch(records=1, value=b"value", timestamp=1_700_000_000_000, compressed=False, producer=-1, sequence=-1):
-    """One batch of equal records without keys; compressed: by gzip. An idempotent producer's has a sequence."""
-    body = b""
-    for delta in range(records):
-        record = b"\0" + varint(0) + varint(delta) + varint(-1) + varint(len(value)) + value + varint(0)
-        body += varint(len(record)) + record
+def record_batch(records=1, value=b"value", timestamp=1_700_000_000_000, compressed=False, producer=-1, sequence=-1, key=None, headers=()):
+    """One batch of equal records; compressed: by gzip. An idempotent producer's has a sequence."""
+    body = encode_records([Record(key, value, headers, timestamp)] * records)
     return batch_around(gzip.compress(body) if compressed else body, records, timestamp, compressed, producer, sequence)
 
 
 def batch_around(body, records, timestamp=1_700_000_000_000, compressed=False, producer=-1, sequence=-1):
     """One batch with this body, whatever it is."""
-    epoch = min(producer, 0)
-    covered = struct.pack(">hiqqqhii", int(compressed), records - 1, timestamp, timestamp, producer, epoch, sequence, records) + body
-    counted = struct.pack(">ib", -1, 2) + struct.pack(">I", crc32c(covered)) + covered
-    return struct.pack(">qi", 0, len(counted)) + counted
+    return odd_batches.batch(body, records, attributes=int(compressed), moment=timestamp, producer=producer, epoch=min(producer, 0), sequence=sequence)
 
 
-def _text(word):
-    return struct.pack(">h", len(word.encode())) + word.encode()
+def stored_batches(data):
+    """The complete batches in a fetch's records, without decoding their bodies."""
+    for batch in split_batches(data or b""):
+        base, _, _, _, _, attributes, last_delta, _, _, producer, _, _, count = HEADER.unpack_from(batch)
+        yield Stored(base, base + last_delta + 1, attributes, producer, count, batch)
 
 
 def produce_request(topic, partition, batch, acks=-1, timeout_ms=30_000, correlation_id=7):
-    body = struct.pack(">hhi", -1, acks, timeout_ms) + struct.pack(">i", 1) + _text(topic)
-    body += struct.pack(">iii", 1, partition, len(batch)) + batch
-    return frame(header(PRODUCE, PRODUCE_VERSION, correlation_id) + body)
+    data = [{"name": topic, "partition_data": [{"index": partition, "records": batch}]}]
+    return request("produce", PRODUCE_VERSION, {"acks": acks, "timeout_ms": timeout_ms, "topic_data": data}, correlation_id)
 
 
 def produce_error(answer):
-    """Error code and base offset of an answer to one partition, from its correlation id on."""
+    """Error code and base offset of an answer to one partition, from its correlation id on. The codec is too slow for the floods that use it."""
     topic_bytes = struct.unpack_from(">h", answer, 8)[0]
-    error, offset = struct.unpack_from(">hq", answer, 4 + 4 + 2 + topic_bytes + 4 + 4)
-    return error, offset
+    return struct.unpack_from(">hq", answer, 4 + 4 + 2 + topic_bytes + 4 + 4)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -59,52 +59,42 @@ def produce(client, topic, partition, records=1, damage=False, batch=None):
     batch = batch or record_batch(records)
     if damage:
         batch = batch[:-1] + bytes([batch[-1] ^ 1])
-    request = produce_request(topic, partition, batch)
-    client.send(request)
-    answer = client.receive_frame()
-    error, offset = produce_error(answer)
-    return Produced(error, offset, len(batch), len(request), len(answer) + 4)
+    sent = produce_request(topic, partition, batch)
+    answer = client.round_trip(sent)
+    return Produced(*produce_error(answer), len(batch), len(sent), len(answer) + 4)
 
 
-def fetch_request(topic, partition, offset=0, wait_ms=0, bytes_min=0, bytes_max=1 << 26, correlation_id=7, replica_id=-1):
-    body = struct.pack(">iiiibi", replica_id, wait_ms, bytes_min, bytes_max, 0, 1) + _text(topic)
-    return frame(header(FETCH, 4, correlation_id) + body + struct.pack(">iiqi", 1, partition, offset, bytes_max))
+def fetch_request(topic, partition, offset=0, wait_ms=0, bytes_min=0, bytes_max=1 << 26, correlation_id=7, replica_id=-1, isolation=0):
+    topics = [{"topic": topic, "partitions": [{"partition": partition, "fetch_offset": offset, "partition_max_bytes": bytes_max}]}]
+    fields = {"replica_id": replica_id, "max_wait_ms": wait_ms, "min_bytes": bytes_min, "max_bytes": bytes_max, "isolation_level": isolation, "topics": topics}
+    return request("fetch", FETCH_VERSION, fields, correlation_id)
 
 
 def fetch(client, topic, partition, offset=0, replica_id=-1):
     """High watermark and batches of one partition."""
-    client.send(fetch_request(topic, partition, offset, replica_id=replica_id))
-    return fetched(client.receive_frame(), topic)
+    return fetched(client.round_trip(fetch_request(topic, partition, offset, replica_id=replica_id)), topic)
 
 
 def fetched(answer, topic):
     """The same of an answer, from its correlation id on."""
-    answer = answer[4:]
-    error, watermark, _, _, size = struct.unpack_from(">hqqii", answer, 4 + 4 + 2 + len(topic) + 4 + 4)
-    assert error == 0, f"reading {topic}: error {error}"
-    return watermark, answer[len(answer) - max(size, 0):]
+    result = response_of("fetch", FETCH_VERSION, answer)["responses"][0]["partitions"][0]
+    assert result["error_code"] == 0, f"reading {topic}: error {result['error_code']}"
+    return result["high_watermark"], result["records"] or b""
 
 
 def delete_topic(client, name):
-    client.send(frame(header(DELETE_TOPICS, 1) + struct.pack(">i", 1) + text(name) + struct.pack(">i", 60_000)))
-    answer = client.receive_frame()
-    assert answer[-2:] == b"\0\0", answer
+    result, = call(client, "delete_topics", 1, {"topic_names": [name], "timeout_ms": TIMEOUT_MS})["responses"]
+    assert result["error_code"] == 0, result
 
 
 def delete_records(client, topic, before):
     """Of partition 0. The first offset that is left."""
-    client.send(frame(header(DELETE_RECORDS, 0) + struct.pack(">i", 1) + _text(topic) + struct.pack(">iiqi", 1, 0, before, 60_000)))
-    watermark, error = struct.unpack(">qh", client.receive_frame()[-10:])
-    assert error == 0, f"deleting records of {topic}: error {error}"
-    return watermark
+    response = call(client, "delete_records", 0, {"topics": [{"name": topic, "partitions": [{"offset": before}]}], "timeout_ms": TIMEOUT_MS})
+    assert not first_error(response), f"deleting records of {topic}: error {first_error(response)}"
+    return response["topics"][0]["partitions"][0]["low_watermark"]
 
 
 def create_topic(port, name, partitions, configs=()):
-    body = struct.pack(">i", 1) + _text(name) + struct.pack(">ihii", partitions, 1, 0, len(configs))
-    for key, value in configs:
-        body += _text(key) + _text(value)
-    with Client(port) as client:
-        client.send(frame(header(CREATE_TOPICS, 2) + body + struct.pack(">ib", 60_000, 0)))
-        answer = client.receive_frame()[4:]
-    error = struct.unpack_from(">h", answer, 4 + 4 + 2 + len(name))[0]
-    assert error == 0, f"creating {name}: error {error}"
+    topic = {"name": name, "num_partitions": partitions, "replication_factor": 1, "configs": [{"name": key, "value": value} for key, value in configs]}
+    result, = call(port, "create_topics", 2, {"topics": [topic], "timeout_ms": TIMEOUT_MS})["topics"]
+    assert result["error_code"] == 0, f"creating {name}: error {result['error_code']}"

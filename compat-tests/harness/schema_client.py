@@ -1,5 +1,6 @@
 """Any Kafka request as a dictionary for braid_compat's codec: as bytes, on one connection, or through its routing client."""
 
+import contextlib
 from collections.abc import Iterable
 from typing import Any
 
@@ -7,14 +8,14 @@ from braid_compat.client.cluster_info import ClusterInfo
 from braid_compat.client.connection import Address, decode, request_frame
 from braid_compat.client.guard import Guard
 from braid_compat.client.routing import Client as RoutingClient
-from braid_compat.protocol.codec import Codec, Fields, read_varint, write_varint
+from braid_compat.protocol.codec import Codec, Fields, write_varint
 from braid_compat.protocol.errors import values_of
 from braid_compat.protocol.schemas import api_named
 from harness.broker import PATIENCE_SECONDS
 from harness.server_process import HOST
 from harness.wire import Client
 
-__all__ = ["Codec", "Fields", "api_named", "call", "first_error", "read_varint", "request", "response_of", "routing_client", "write_varint"]
+__all__ = ["Codec", "Fields", "api_named", "call", "call_routed", "first_error", "request", "response_of", "routing_client", "write_varint"]
 
 
 def request(api: str, version: int, values: Fields, correlation_id: int = 7, client_id: bytes | None = None) -> bytes:
@@ -66,3 +67,12 @@ def routing_client(ports: Iterable[int]) -> RoutingClient:
     """It connects at its first request, and looks up leaders and coordinators only at these ports. Set its `versions` for each API."""
     cluster = _LoopbackCluster.undiscovered([(HOST, port) for port in ports], PATIENCE_SECONDS)
     return RoutingClient(cluster, _NoGuard(), max(cluster.bootstrap), client_id=None)
+
+
+def call_routed(port: int, api: str, version: int, values: Fields) -> Fields:
+    """Sends a request to its leader or coordinator until the response has no error. A lost response raises Unanswered."""
+    with contextlib.closing(routing_client([port])) as client:
+        client.versions[api] = version
+        response = client.call(api, values, is_transient=lambda each: first_error(each) != 0)
+    assert not first_error(response), f"{api} still fails: {response}"
+    return response

@@ -1,12 +1,11 @@
 """A member of a share group (KIP-932), request by request, and the admin requests for such groups."""
 
-import io
-import struct
 import uuid
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from harness.schema_client import Fields, call, read_varint
+from braid_compat.protocol.records import decode_batches
+from harness.schema_client import Fields, call
 from harness.transaction_calls import GROUP, Session, parse_batches
 from harness.wire import Client
 
@@ -55,24 +54,16 @@ def values_of(partition: Fields) -> dict[int, str]:
 
 def dead_letters(session: Session, topic: str) -> list[dict[str, str | None]]:
     """The records of a dead-letter topic's first partition: `key`, `value`, and the headers without their prefix."""
-    def number(source: io.BytesIO) -> int:
-        value = read_varint(source)
-        return int(value >> 1 ^ -(value & 1))
-
-    def text(source: io.BytesIO) -> str | None:
-        return None if (length := number(source)) < 0 else source.read(length).decode()
+    def text(data: bytes | None) -> str | None:
+        return None if data is None else data.decode()
 
     letters: list[dict[str, str | None]] = []
     end = session.offset_at(topic)
     while len(letters) < end:
         wanted = {"topic": topic, "partitions": [{"partition": 0, "fetch_offset": len(letters), "partition_max_bytes": 1 << 20}]}
-        batches = io.BytesIO(session.call((topic, 0), "fetch", 10, topics=[wanted])["responses"][0]["partitions"][0]["records"])
-        while header := batches.read(61):
-            for _ in range(struct.unpack_from(">i", header, 57)[0]):
-                record = io.BytesIO(batches.read(number(batches))[1:])
-                _timestamp, _offset = number(record), number(record)
-                letters.append({"key": text(record), "value": text(record)}
-                               | {str(text(record)).removeprefix("__dlq.errors."): text(record) for _ in range(number(record))})
+        batches = decode_batches(session.call((topic, 0), "fetch", 10, topics=[wanted])["responses"][0]["partitions"][0]["records"])
+        letters += [{"key": text(each.key), "value": text(each.value)} | {name.removeprefix("__dlq.errors."): text(value) for name, value in each.headers}
+                    for batch in batches for each in batch.records]
     return letters
 
 

@@ -1,14 +1,13 @@
 """Client telemetry (KIP-714) over a raw socket: subscriptions, OTLP payloads, and a client instance that pushes them."""
 
 import base64
-import io
 import struct
 from collections.abc import Iterable
 from typing import Self
 
 from harness.config_calls import CLIENT_METRICS
-from harness.schema_client import Codec, Fields, api_named, call, write_varint
-from harness.wire import Client, frame, header
+from harness.schema_client import Fields, call, write_varint
+from harness.wire import Client
 
 Text = str | bytes
 Attributes = Iterable[tuple[Text, Text]]
@@ -60,10 +59,7 @@ class Instance:
         self.text_id = base64.urlsafe_b64encode(self.id).decode().rstrip("=")
 
     def call(self, name: str, **fields: object) -> Fields:
-        api = api_named(name)
-        request, response = api.messages
-        sent = header(api.key, 0, client_id=self.client_id, flexible=True) + Codec(request, 0).write_struct(request.fields, fields)
-        return Codec(response, 0).read_struct(response.fields, io.BytesIO(self.client.round_trip(frame(sent))[5:]))
+        return call(self.client, name, 0, fields, self.client_id)
 
     def push(self, metrics: bytes, **fields: object) -> int:
         """Returns the error code."""

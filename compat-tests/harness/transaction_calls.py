@@ -1,20 +1,20 @@
 """A transactional producer of either protocol version and a read_committed reader, request by request, for one broker or a cluster."""
 
 import collections
-import io
-import struct
+import contextlib
 import time
 
-from braid_compat.strict.odd_batches import CONTROL, TRANSACTIONAL, batch, record
-from harness.broker import PATIENCE_SECONDS
-from harness.records_on_the_wire import varint
-from harness.schema_client import call, read_varint
-from harness.wire import Client
+from braid_compat.client.connection import Unanswered
+from braid_compat.client.routing import GROUP_KEY, HOME, TRANSACTION_KEY, Undecodable
+from braid_compat.protocol.batch_encoding import varint
+from braid_compat.protocol.records import CONTROL, TRANSACTIONAL, Record, decode_batch, encode_batch, split_batches
+from harness.schema_client import first_error, routing_client
 
-GROUP, TRANSACTION = 0, 1
+GROUP, TRANSACTION = GROUP_KEY, TRANSACTION_KEY
+TIMED_OUT = 7
 OUT_OF_ORDER, OLD_EPOCH, INVALID_STATE, UNKNOWN_MAPPING, CONCURRENT, UNSTABLE, FENCED, ABORTABLE = 45, 47, 48, 49, 51, 88, 90, 120
 EMPTY_FETCHES_MAX = 25
-RETRIABLE = {3, 5, 6, 7, 14, 15, 16, 19, 20, 56, 74, 75, 78, CONCURRENT, UNSTABLE}
+RETRIABLE = {3, 5, 6, TIMED_OUT, 14, 15, 16, 19, 20, 56, 74, 75, 78, CONCURRENT, UNSTABLE}
 
 # `records` are (offset, key, value). `marker` is "commit", "abort" or None.
 Batch = collections.namedtuple("Batch", "base end producer epoch transactional marker records")
@@ -26,44 +26,19 @@ class Refused(Exception):
         self.code = code
 
 
-def first_error(response):
-    """The first error code anywhere in a response, or 0."""
-    items = response.items() if isinstance(response, dict) else (("", each) for each in response) if isinstance(response, list) else ()
-    return next(filter(None, (value if name.endswith("error_code") else first_error(value) for name, value in items)), 0)
-
-
 def sized(text):
     return varint(-1) if text is None else varint(len(text)) + text.encode()
 
 
-def parse_records(data, base, count):
-    source = io.BytesIO(data)
-
-    def number():
-        value = read_varint(source)
-        return value >> 1 ^ -(value & 1)
-
-    def text():
-        length = number()
-        return None if length < 0 else source.read(length).decode("latin-1")
-
-    for _ in range(count):
-        end = number() + source.tell()
-        source.read(1)
-        number()
-        yield base + number(), text(), text()
-        source.seek(end)
-
-
 def parse_batches(data):
-    """Uncompressed batches only."""
-    at = 0
-    while at < len(data):
-        base, length, attributes, last_delta, producer, epoch, count = struct.unpack_from(">qi9xhi16xqh4xi", data, at)
-        records = list(parse_records(data[at + 61:at + 12 + length], base, count))
-        marker = ("commit" if records[0][1][3] == "\1" else "abort") if attributes & CONTROL and records else None
-        yield Batch(base, base + last_delta + 1, producer, epoch, bool(attributes & TRANSACTIONAL), marker, [] if marker else records)
-        at += 12 + length
+    def text(content):
+        return None if content is None else content.decode("latin-1")
+
+    for stored in split_batches(data):
+        batch = decode_batch(stored, checks_crc=False)
+        marker = ("commit" if batch.records[0].key[3] == 1 else "abort") if batch.attributes & CONTROL and batch.records else None
+        records = [] if marker else [(each.offset, text(each.key), text(each.value)) for each in batch.records]
+        yield Batch(batch.base_offset, batch.last_offset + 1, batch.producer_id, batch.producer_epoch, bool(batch.attributes & TRANSACTIONAL), marker, records)
 
 
 class Fetched:
@@ -84,56 +59,46 @@ class Fetched:
                 self.records += [found for found in each.records if found[0] >= offset]
 
 
+@contextlib.contextmanager
+def _refusing(api):
+    try:
+        yield
+    except Undecodable:
+        raise
+    except Unanswered as failure:
+        raise Refused(api, TIMED_OUT) from failure
+
+
 class Session:
-    """Sends each request to its leader or coordinator, and retries like a client. For one thread."""
+    """Sends each request to its leader or coordinator, and retries like a client, also after a lost response. For one thread.
+
+    A `route` is (topic, partition), (GROUP or TRANSACTION, id), or None for one of the given brokers."""
 
     def __init__(self, *ports):
-        self._ports, self._clients, self._routes = collections.deque(ports), {}, {}
-        self.retries = 0
+        self._client = routing_client(reversed(ports))
+
+    @property
+    def retries(self):
+        return self._client.retries
 
     def close(self):
-        while self._clients:
-            self._clients.popitem()[1].close()
-
-    def _send(self, port, api, version, fields):
-        try:
-            if port not in self._clients:
-                self._clients[port] = Client(port)
-            response = call(self._clients[port], api, version, fields)
-        except (OSError, AssertionError) as failure:
-            self.close()
-            raise Refused(api, 7) from failure
-        if api != "metadata" and (code := first_error(response)):
-            raise Refused(api, code)
-        return response
+        self._client.close()
 
     def port_of(self, route):
-        """`route` is (topic, partition), (GROUP or TRANSACTION, id), or None for any broker."""
-        self._ports.rotate()
-        if route is None:
-            return self._ports[0]
-        if isinstance(route[0], int):
-            return self._send(self._ports[0], "find_coordinator", 2, {"key_type": route[0], "key": route[1]})["port"]
-        metadata = self._send(self._ports[0], "metadata", 4, {"topics": [{"name": route[0]}], "allow_auto_topic_creation": False})
-        leaders = [each["leader_id"] for each in metadata["topics"][0]["partitions"] if each["partition_index"] == route[1]]
-        for broker in metadata["brokers"]:
-            if broker["node_id"] in leaders:
-                return broker["port"]
-        raise Refused("metadata", 5)
+        with _refusing("metadata"):
+            return self._client.cluster.address(self._client.locate(route or HOME, afresh=True))[1]
 
     def call(self, route, api, version, /, **fields):
-        deadline, pause = time.monotonic() + PATIENCE_SECONDS, 0.01
-        while True:
-            try:
-                if route not in self._routes:
-                    self._routes[route] = self.port_of(route)
-                return self._send(self._routes[route], api, version, fields)
-            except Refused as refusal:
-                if refusal.code not in RETRIABLE or time.monotonic() > deadline:
-                    raise
-            self._routes.pop(route, None)
-            self.retries += 1
-            time.sleep(pause := min(2 * pause, 0.2))
+        """Raises Refused if the response has an error, unless it is that to Metadata."""
+        def error_in(response):
+            return 0 if api == "metadata" else first_error(response)
+
+        self._client.versions = {api: version}
+        with _refusing(api):
+            response = self._client.call(api, fields, route or HOME, is_transient=lambda each: error_in(each) in RETRIABLE, resend=True)
+        if code := error_in(response):
+            raise Refused(api, code)
+        return response
 
     def create(self, topic, partitions=1, configs=None, replicas=1):
         settings = [{"name": name, "value": str(value)} for name, value in (configs or {}).items()]
@@ -199,9 +164,10 @@ class Producer:
 
     def request(self, topic, partitions, value, key="k", tag=None, attributes=TRANSACTIONAL):
         """The fields of a Produce."""
-        body = record(0, sized(key), sized(value), varint(1) + sized("tag") + sized(tag) if tag else varint(0))
-        data = [{"index": index, "records": batch(body, 1, attributes=attributes, producer=self.id, epoch=self.epoch, sequence=self.sequences[topic, index])}
-                for index in partitions]
+        key, value = (None if text is None else text.encode() for text in (key, value))
+        records = [Record(key, value, (("tag", tag.encode()),) if tag else ())]
+        data = [{"index": index, "records": encode_batch(records, attributes=attributes, producer_id=self.id, producer_epoch=self.epoch,
+                                                         base_sequence=self.sequences[topic, index])} for index in partitions]
         return {"transactional_id": self.name, "acks": -1, "timeout_ms": 30_000, "topic_data": [{"name": topic, "partition_data": data}]}
 
     def send(self, topic, value, partition=0, **options):

@@ -6,15 +6,13 @@ import pathlib
 import random
 import threading
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 
 from broker_probe import INTERVAL_SECONDS, BrokerProbe, Observations, Partition, describe, fetch
-from frames_calls import Connection
 from harness.cluster import Cluster
 from harness.cluster_faults import FAULTS, Fault, repair
-from harness.group_calls import Refused
 from harness.http_pages import Page
-from harness.schema_client import Fields, call
+from harness.schema_client import Fields, call, call_routed
 from harness.server_process import wait_until
 from recorder import Parties, Recorder
 from scattered_load import SCATTERED, SMALL_TAIL, ScatteredLoad
@@ -105,7 +103,7 @@ class FaultRun:
     def _cycle(self, number: int, fault: Fault, count: int) -> None:
         began, mode = time.monotonic(), MODES[number % len(MODES)]
         self._delete_some(mode, self.chance.randrange(PARTITIONS))
-        self._at_coordinator(mode, lambda connection: connection.commit(mode, mode, {0: number}))
+        call_routed(self.port, "offset_commit", 7, {"group_id": mode, "topics": [{"name": mode, "partitions": [{"committed_offset": number}]}]})
         self.recorders[mode].say(f="commit", type="ok", v=[number])
 
         self.scattered.write_half_a_tail()
@@ -122,7 +120,8 @@ class FaultRun:
         repair(self.cluster)
         self._await_writes(MODES, f"after {fault.name}")
         wait_until(self._is_replicated, f"full ISRs after {fault.name}")
-        self._at_coordinator(mode, lambda connection: self.recorders[mode].say(f="committed", type="ok", v=[connection.committed(mode, mode, [0])[0]]))
+        committed = call_routed(self.port, "offset_fetch", 5, {"group_id": mode, "topics": [{"name": mode, "partition_indexes": [0]}]})
+        self.recorders[mode].say(f="committed", type="ok", v=[committed["topics"][0]["partitions"][0]["committed_offset"]])
         print(f"  recovered after {time.monotonic() - began:.1f} s", flush=True)
 
     def _inject(self, fault: Fault, label: str, hit_every_mode: bool = False) -> None:
@@ -148,18 +147,6 @@ class FaultRun:
         self.described = next(views)
         complete = all(len(each["isr_nodes"]) == 3 and each["leader_id"] > 0 for each in self.described.values())
         return complete and len(self.described) >= len(MODES) * PARTITIONS and all(view == self.described for view in views)
-
-    def _at_coordinator(self, group: str, request: Callable[[Connection], None]) -> None:
-        def succeeds() -> bool:
-            found = call(self.port, "find_coordinator", 2, {"key": group})
-            if found["error_code"]:
-                return False
-            with contextlib.suppress(Refused), Connection(found["port"]) as connection:
-                request(connection)
-                return True
-            return False
-
-        wait_until(succeeds, f"the coordinator of {group}")
 
     def _leader_port(self, mode: str, index: int) -> int:
         wait_until(self._is_replicated, "full ISRs")

@@ -3,17 +3,17 @@
 import contextlib
 import json
 import pathlib
-import struct
 import subprocess
 import tempfile
 import unittest
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
+from braid_compat.protocol.batch_encoding import varint
 from braid_compat.strict.odd_batches import batch, record
+from harness import records_on_the_wire
 from harness.broker import TEST_DEFAULTS, run
 from harness.cluster import ClusterBroker
-from harness.records_on_the_wire import varint
 from harness.server_process import wait_until
 from harness.share_calls import GROUP_RESOURCE, progress
 from harness.transaction_calls import GROUP, Session, sized
@@ -75,14 +75,10 @@ def stored_batches(session: Session, topic: str, partition: int = 0) -> Iterator
         return response["responses"][0]["partitions"][0]["records"]
 
     while offset < end:
-        data, at = wait_until(fetch, f"records of {topic}-{partition} at {offset}"), 0
-        while at + 61 <= len(data):
-            base, length, last_delta, producer, count = struct.unpack_from(">qi11xi16xq6xi", data, at)
-            if at + 12 + length > len(data):
-                break
-            if count > 0 or producer >= 0:
-                yield data[at:at + 12] + data[at + 16:at + 12 + length]
-            offset, at = base + last_delta + 1, at + 12 + length
+        for each in records_on_the_wire.stored_batches(wait_until(fetch, f"records of {topic}-{partition} at {offset}")):
+            if each.count > 0 or each.producer >= 0:
+                yield each.data[:12] + each.data[16:]
+            offset = each.end
 
 
 def bounds(session: Session, topic: str, partition: int = 0) -> tuple[int, int]:

@@ -5,7 +5,6 @@ import json
 import os
 import pathlib
 import shutil
-import struct
 import subprocess
 import tempfile
 import time
@@ -16,12 +15,11 @@ from harness.config_calls import BROKER, TOPIC, alter
 from harness.disks import small_disk
 from harness.group_calls import GroupClient, refusal
 from harness.http_pages import get
-from harness.records_on_the_wire import batch_around, create_topic, delete_records, delete_topic, fetch, produce, record_batch, varint
-from harness.wire import text
+from harness.records_on_the_wire import create_topic, delete_records, delete_topic, fetch, produce, record_batch, stored_batches
+from harness.schema_client import call, request
 
 LAYOUT = os.environ.get("BRAID_LAYOUT", "commitlog")
 MIB = 1 << 20
-FETCH, LIST_OFFSETS, DESCRIBE_LOG_DIRS = 1, 2, 35
 EARLIEST = -2
 INVALID_REQUEST, STORAGE_ERROR = 42, 56
 NOW_MS = int(time.time() * 1000) - 60_000
@@ -33,27 +31,24 @@ COMPACTED = [("cleanup.policy", "compact,delete"), ("segment.ms", "100"), ("min.
 
 
 def keyed_batch(key, value, timestamp):
-    record = b"\0\0\0" + varint(len(key)) + key + varint(len(value)) + value + b"\0"
-    return batch_around(varint(len(record)) + record, 1, timestamp)
+    return record_batch(1, value, timestamp, key=key)
 
 
 def offset_at(client, topic, timestamp):
-    response = client.call(LIST_OFFSETS, 1, struct.pack(">ii", -1, 1) + text(topic) + struct.pack(">iiq", 1, 0, timestamp))
-    return struct.unpack(">q", response.body[-8:])[0]
+    return client.offset_at(topic, 0, timestamp)
 
 
 def size_of(client, topic):
-    response = client.call(DESCRIBE_LOG_DIRS, 1, struct.pack(">i", 1) + text(topic) + struct.pack(">ii", 1, 0))
-    return struct.unpack(">qqb", response.body[-17:])[0]
+    results = call(client, "describe_log_dirs", 1, {"topics": [{"topic": topic, "partitions": [0]}]})["results"]
+    return results[-1]["topics"][-1]["partitions"][-1]["partition_size"]
 
 
 def batches_of(client, topic):
     """By base offset, from the CRC on."""
     found, offset = {}, offset_at(client, topic, EARLIEST)
-    while data := fetch(client, topic, 0, offset)[1]:
-        while data:
-            base, size, last_delta = struct.unpack_from(">qi11xi", data)
-            found[base], data, offset = data[17:12 + size], data[12 + size:], base + last_delta + 1
+    while batches := list(stored_batches(fetch(client, topic, 0, offset)[1])):
+        found |= {each.base: each.data[17:] for each in batches}
+        offset = batches[-1].end
     return found
 
 
@@ -291,11 +286,11 @@ class Cleaning(unittest.TestCase):
                 produce(client, "t", partition, batch=batch)
             eventually(lambda: stored_copies(self.directory, SMALL) == 2, "relocation")
             await_rounds(broker)
-        topics = b"".join(text(name) + struct.pack(">i", size) + b"".join(struct.pack(">iqi", index, 0, MIB) for index in range(size))
-                          for name, size in (("moved", 1), ("t", count)))
+        topics = [{"topic": name, "partitions": [{"partition": index, "partition_max_bytes": MIB} for index in range(size)]}
+                  for name, size in (("moved", 1), ("t", count))]
         with Broker(self.settings) as broker, GroupClient(broker.port) as client:
             def fetch_all(bytes_max):
-                body = client.call(FETCH, 4, struct.pack(">iiiibi", -1, 0, 0, bytes_max, 0, 2) + topics).body
+                body = client.round_trip(request("fetch", 4, {"max_bytes": bytes_max, "topics": topics}))
                 return body.count(SMALL[17:]), body.count(batch[17:])
 
             def read_calls():

@@ -13,7 +13,7 @@ from harness.broker import PATIENCE_SECONDS, Broker, eventually, run
 from harness.cluster_admin import TOPIC, Admin
 from harness.disks import BATCH, MIB, STORAGE_ERROR, small_disk, until_refused
 from harness.http_pages import scrape
-from harness.records_on_the_wire import batch_around, delete_records, fetch_request, fetched, produce, record_batch, varint
+from harness.records_on_the_wire import delete_records, fetch_request, fetched, produce, record_batch
 from harness.transaction_calls import GROUP, Session
 from harness.wire import Client
 
@@ -25,9 +25,7 @@ SETTINGS = {"storage.layout": "commitlog", "log.retention.ms": -1, "log.initial.
 
 
 def batch_of(key, value):
-    stored = varint(-1) if value is None else varint(len(value)) + value
-    record = b"\0\0\0" + varint(len(key)) + key + stored + b"\0"
-    return batch_around(varint(len(record)) + record, 1, int(time.time() * 1000))
+    return record_batch(1, value, int(time.time() * 1000), key=key)
 
 
 def index_hash(topic, key):

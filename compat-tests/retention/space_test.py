@@ -13,7 +13,7 @@ from harness.cluster import Cluster
 from harness.cluster_admin import TOPIC, Admin
 from harness.disks import MIB, STORAGE_ERROR, small_disk
 from harness.http_pages import get
-from harness.records_on_the_wire import batch_around, delete_records, fetch, produce, produce_error, produce_request, record_batch, varint
+from harness.records_on_the_wire import delete_records, fetch, produce, produce_error, produce_request, record_batch
 from harness.transaction_calls import Producer, Session
 from harness.wire import Client
 
@@ -27,8 +27,7 @@ COMPACTED = {"cleanup.policy": "compact", "segment.ms": 100}
 
 
 def keyed_batch(key):
-    record = b"\0\0\0" + varint(len(key)) + key + varint(190_000) + bytes(190_000) + b"\0"
-    return batch_around(varint(len(record)) + record, 1, NOW_MS)
+    return record_batch(1, bytes(190_000), NOW_MS, key=key)
 
 
 def is_freed(directory):

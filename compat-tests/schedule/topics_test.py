@@ -3,10 +3,10 @@
 import time
 import unittest
 
+from braid_compat.protocol.batch_encoding import varint
 from braid_compat.strict.odd_batches import INVALID_RECORD, batch, record
 from harness.broker import Broker, eventually
 from harness.cluster_admin import TOPIC, Admin
-from harness.records_on_the_wire import varint
 from harness.transaction_calls import sized
 
 MESSAGE_TOO_LARGE, INVALID_PARTITIONS, INVALID_CONFIG, POLICY_VIOLATION = 10, 37, 40, 44

@@ -5,7 +5,8 @@ import os
 import pathlib
 
 from harness.kdc import BROKER
-from harness.wire import frame, header
+from harness.schema_client import request, response_of
+from harness.wire import frame
 from login_client import LoginClient
 
 LIBRARY = ctypes.CDLL("libgssapi_krb5.so.2")
@@ -57,7 +58,7 @@ class Initiator:
 
 
 def token_request(token: bytes) -> bytes:
-    return frame(header(36, 1) + frame(token))
+    return request("sasl_authenticate", 1, {"auth_bytes": token})
 
 
 class GssapiClient(LoginClient):
@@ -67,10 +68,9 @@ class GssapiClient(LoginClient):
         """The error code, and the broker's token or else its error message."""
         if self.raw_tokens:
             return 0, self.round_trip(frame(token))
-        _, error, rest = self.exchange(token_request(token))
-        end = 2 + max(0, int.from_bytes(rest[:2], signed=True))
-        self.lifetime_ms = int.from_bytes(rest[-8:])
-        return error, rest[2:end] if error else rest[end + 4:-8]
+        response = response_of("sasl_authenticate", 1, self.round_trip(token_request(token)))
+        self.lifetime_ms = response["session_lifetime_ms"]
+        return response["error_code"], (response["error_message"] or "").encode() if response["error_code"] else response["auth_bytes"]
 
     def reach_last_message(self, initiator: Initiator, version: int = 1) -> None:
         assert self.handshake("GSSAPI", version)[0] == 0

@@ -4,17 +4,16 @@ import base64
 import dataclasses
 import hashlib
 import hmac
-import re
-import struct
 import uuid
 
 from harness.admin_calls import create_topics, topic_errors
 from harness.identity_provider import KEY
+from harness.schema_client import request, response_of
 from harness.secure_broker import PASSWORD
-from harness.wire import Client, frame, header, text
+from harness.wire import Client, frame
 
 UNSUPPORTED_MECHANISM, ILLEGAL_STATE, AUTHENTICATION_FAILED = 33, 34, 58
-METADATA = frame(header(3, 1) + struct.pack(">i", 0))
+METADATA = request("metadata", 1, {"topics": []})
 
 
 @dataclasses.dataclass
@@ -26,11 +25,11 @@ class SaslResponse:
 
 
 def handshake_request(mechanism, version=1):
-    return frame(header(17, version) + text(mechanism))
+    return request("sasl_handshake", version, {"mechanism": mechanism})
 
 
 def authenticate_request(message):
-    return frame(header(36, 1) + frame(message.encode()))
+    return request("sasl_authenticate", 1, {"auth_bytes": message})
 
 
 class LoginClient(Client):
@@ -46,15 +45,14 @@ class LoginClient(Client):
     def handshake(self, mechanism, version=1):
         """The error code and the enabled mechanisms."""
         self.raw_tokens = version == 0
-        _, error, rest = self.exchange(handshake_request(mechanism, version))
-        return error, set(re.findall(r"[\w-]+", rest.decode()))
+        response = response_of("sasl_handshake", 1, self.round_trip(handshake_request(mechanism, version)))
+        return response["error_code"], set(response["mechanisms"])
 
     def authenticate(self, message):
         if self.raw_tokens:
             return SaslResponse(0, self.round_trip(frame(message.encode())).decode())
-        _, error, rest = self.exchange(authenticate_request(message))
-        end = 2 + max(0, int.from_bytes(rest[:2], signed=True))
-        return SaslResponse(error, rest[end + 4:-8].decode(), rest[2:end].decode(), int.from_bytes(rest[-8:]))
+        response = response_of("sasl_authenticate", 1, self.round_trip(authenticate_request(message)))
+        return SaslResponse(response["error_code"], response["auth_bytes"].decode(), response["error_message"] or "", response["session_lifetime_ms"])
 
     def log_in(self, mechanism, user="alice", secret=None, version=1, act_as=""):
         """The last response."""

@@ -1,14 +1,12 @@
 """A connection that logs in with a password or a delegation token, and then sends any request."""
 
 import base64
-import io
 from typing import Any
 
 from authorization.access_calls import secured
 from authorization.user_client import password_of
-from harness.schema_client import Codec, Fields, api_named
+from harness.schema_client import Fields, call
 from harness.secure_broker import PLAIN_MODULE, SCRAM_MODULE
-from harness.wire import frame, header
 from security.login_client import LoginClient, SaslResponse
 
 SECRET = "hush-token-secret"
@@ -48,7 +46,4 @@ class TokenClient(LoginClient):
         return self.scram("sha" + mechanism[-3:], token["token_id"], token_password(token), extensions=extension)
 
     def call(self, api: str, version: int, /, **fields: Any) -> Fields:
-        request, response = api_named(api).messages
-        codec = Codec(request, version)
-        received = self.round_trip(frame(header(api_named(api).key, version, 0, b"test", codec.flexible) + codec.write_struct(request.fields, fields)))
-        return Codec(response, version).read_struct(response.fields, io.BytesIO(received[5 if codec.flexible else 4:]))
+        return call(self, api, version, fields, b"test")

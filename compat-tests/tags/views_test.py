@@ -11,10 +11,11 @@ import tempfile
 import unittest
 
 from harness.broker import Broker, eventually, run
-from harness.config_calls import TOPIC, alter, ask
+from harness.config_calls import TOPIC, alter
 from harness.records_on_the_wire import create_topic, delete_records, delete_topic, fetch, fetch_request, fetched, produce
+from harness.schema_client import call
 from harness.tagged_batches import CONTROL, Row, decode, encode
-from harness.wire import Client, frame, header, text
+from harness.wire import Client
 
 LAYOUT = os.environ.get("BRAID_LAYOUT", "commitlog")
 SETTINGS = {"storage.layout": LAYOUT, "log.retention.ms": "-1", "log.retention.check.interval.ms": "100", "log.initial.task.delay.ms": "0",
@@ -84,8 +85,7 @@ class WithSource(unittest.TestCase):
         """Offsets and keys. Every response must advance the position, up to exactly the high watermark."""
         found = []
         while True:
-            body = struct.pack(">iiiibi", -1, 5000, 1, bytes_max, isolation, 1) + text(topic) + struct.pack(">iiqi", 1, partition, offset, bytes_max)
-            self.client.send(frame(header(1, 4) + body))
+            self.client.send(fetch_request(topic, partition, offset, 5000, 1, bytes_max, isolation=isolation))
             end, data = fetched(self.client.receive_frame(), topic)
             batches = list(decode(data))
             self.assertTrue(len(batches) == 1 or 0 < len(data) <= bytes_max)
@@ -287,19 +287,19 @@ class SameAnswers(WithSource):
         self.check()
 
 
-def only_result(response):
+def only_result(results):
     """The error code and message for one topic."""
-    response.number("i"), response.text()
-    return response.number("h"), response.text()
+    result, = results
+    return result["error_code"], result["error_message"] or ""
 
 
 def add_partitions(client, topic, count):
-    return only_result(ask(client, 37, 0, struct.pack(">i", 1) + text(topic) + struct.pack(">iiib", count, -1, 60_000, 0)))
+    topics = [{"name": topic, "count": count, "assignments": None}]
+    return only_result(call(client, "create_partitions", 0, {"topics": topics, "timeout_ms": 60_000})["results"])
 
 
 def delete_topics(client, *names):
-    response = ask(client, 20, 1, struct.pack(">i", len(names)) + b"".join(map(text, names)) + struct.pack(">i", 60_000))
-    return [(response.text(), response.number("h"))[1] for _ in range(response.number("i"))]
+    return [each["error_code"] for each in call(client, "delete_topics", 1, {"topic_names": names, "timeout_ms": 60_000})["responses"]]
 
 
 class BadInput(WithSource):
@@ -315,9 +315,9 @@ class BadInput(WithSource):
                               ({"view.source": "scan-0"}, "itself a view"), ({"view.source": None}, "require view.source"),
                               ({"view.tags": None}, "view.tags"), ({"view.tags": "a,,b"}, "view.tags"), ({"view.index": "tree"}, "view.index"),
                               ({"retention.ms": "5"}, "retention.ms does not apply")]:
-            configs = [text(key) + text(value) for key, value in {"view.source": "orders", "view.tags": "a", **change}.items() if value]
-            body = struct.pack(">i", 1) + text("bad") + struct.pack(">ihii", -1, -1, 0, len(configs)) + b"".join(configs) + struct.pack(">ib", 60_000, 0)
-            error, message = only_result(ask(self.client, 19, 4, body))
+            configs = [{"name": key, "value": value} for key, value in {"view.source": "orders", "view.tags": "a", **change}.items() if value]
+            topic = {"name": "bad", "num_partitions": -1, "replication_factor": -1, "configs": configs}
+            error, message = only_result(call(self.client, "create_topics", 4, {"topics": [topic]})["topics"])
             self.assertEqual(error, INVALID_CONFIG, change)
             self.assertIn(cause, message)
 
@@ -327,10 +327,10 @@ class BadInput(WithSource):
         self.assertEqual(add_partitions(self.client, "queue-0", 5)[0], INVALID_PARTITIONS)
         self.assertEqual(alter(self.client, TOPIC, "queue-0", "view.source", "other"), INVALID_CONFIG)
         self.assertEqual(alter(self.client, TOPIC, "orders", "view.source", "orders"), INVALID_CONFIG)
-        removal = struct.pack(">ib", 1, TOPIC) + text("orders") + struct.pack(">i", 1) + text("tag.header") + struct.pack(">bhb", 1, -1, 0)
-        response = ask(self.client, 44, 0, removal)
-        self.assertEqual((response.number("i"), response.number("h")), (1, INVALID_CONFIG))
-        self.assertIn("queue-0", response.text())
+        removal = {"resource_type": TOPIC, "resource_name": "orders", "configs": [{"name": "tag.header", "config_operation": 1, "value": None}]}
+        error, message = only_result(call(self.client, "incremental_alter_configs", 0, {"resources": [removal]})["responses"])
+        self.assertEqual(error, INVALID_CONFIG)
+        self.assertIn("queue-0", message)
         self.assertEqual(delete_topics(self.client, "orders"), [POLICY_VIOLATION])
         self.check_views()
         self.assertEqual(delete_topics(self.client, *self.views), [0, 0])

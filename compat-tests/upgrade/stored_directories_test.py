@@ -13,7 +13,6 @@ import itertools
 import json
 import pathlib
 import shutil
-import struct
 import subprocess
 import sys
 import tempfile
@@ -24,43 +23,28 @@ from harness.broker import Broker, eventually, run
 from harness.config_calls import BROKER, TOPIC, alter, describe
 from harness.faults import Faults
 from harness.group_calls import GroupClient, refusal
-from harness.records_on_the_wire import create_topic, delete_records, delete_topic, fetch, produce, record_batch
-from harness.wire import text
+from harness.records_on_the_wire import create_topic, delete_records, delete_topic, fetch, produce, record_batch, stored_batches
 from upgrade import version_3_state
 
 FIXTURES = pathlib.Path(__file__).resolve().parent / "fixtures"
-LIST_OFFSETS, METADATA, INIT_PRODUCER_ID = 2, 3, 22
 CONFIGS = [(TOPIC, "orders", "max.message.bytes"), (TOPIC, "orders", "retention.ms"), (TOPIC, "trimmed", "flush.mode"), (BROKER, "", "message.max.bytes")]
 
 
 def metadata(client):
     """The cluster id, and the partition count of each topic."""
-    response = client.call(METADATA, 2, struct.pack(">i", -1))
-    for _ in range(response.number("i")):
-        response.number("i"), response.text(), response.number("i"), response.text()
-    cluster_id, _controller, topics = response.text(), response.number("i"), {}
-    for _ in range(response.number("i")):
-        response.must_be_good()
-        name, internal, count = response.text(), response.number("b"), response.number("i")
-        response.at += count * struct.calcsize(">hiiiiii")  # with one replica
-        if not internal:
-            topics[name] = count
-    return cluster_id, topics
+    response = client.call("metadata", 2, topics=None)
+    return response["cluster_id"], {topic["name"]: len(topic["partitions"]) for topic in response["topics"] if not topic["is_internal"]}
 
 
 def partition_contents(client, topic, partition):
-    response = client.call(LIST_OFFSETS, 1, struct.pack(">ii", -1, 1) + text(topic) + struct.pack(">iiq", 1, partition, -2))
-    start = offset = struct.unpack(">q", response.body[-8:])[0]
+    start = offset = client.offset_at(topic, partition, -2)
     digest = hashlib.sha256()
     while True:
         end, batches = fetch(client, topic, partition, offset)
         if not batches:
             return {"start": start, "end": end, "sha256": digest.hexdigest()}
         digest.update(batches)
-        position = 0
-        while position < len(batches):
-            base, size, last_delta = struct.unpack_from(">qi11xi", batches, position)
-            offset, position = base + last_delta + 1, position + 12 + size
+        offset = list(stored_batches(batches))[-1].end
 
 
 def await_coordinator(client, group):
@@ -81,10 +65,7 @@ def contents(client):
 
 
 def new_producer_id(client):
-    response = client.call(INIT_PRODUCER_ID, 0, text(None) + struct.pack(">i", 60_000))
-    response.number("i")
-    response.must_be_good()
-    return response.number("q")
+    return client.call("init_producer_id", 0, transactional_id=None, transaction_timeout_ms=60_000)["producer_id"]
 
 
 def idempotent_write(client, producer, sequence):

@@ -273,12 +273,17 @@ class Client:
             self._coordinators.clear()
         if api in TO_CONTROLLER:
             self._controller = None
-        if self.cluster.bootstrap and node in (None, HOME):
-            nodes = list(self.cluster.bootstrap)
-            self.home = nodes[(nodes.index(self.home) + 1) % len(nodes)]
+        if node in (None, HOME):
+            self._change_home()
+
+    def _change_home(self) -> None:
+        nodes = list(self.cluster.bootstrap) or [self.home]
+        self.home = nodes[(nodes.index(self.home) + 1) % len(nodes)]
 
     def locate(self, target: Target, afresh: bool = False) -> int:
-        """The id of the broker. It does not wait for a partition to get a leader."""
+        """The id of the broker. It does not wait for a partition to get a leader. With `afresh`, HOME is the next bootstrap address."""
+        if afresh and target == HOME:
+            self._change_home()
         if not isinstance(target, tuple):
             return target if isinstance(target, int) else self.home
         if isinstance(target[0], int):

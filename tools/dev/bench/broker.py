@@ -29,7 +29,7 @@ from bench.processes import MIB, WAIT_SECONDS, Child, Failed, build_file, cpu_se
 from bench.results import Label
 from harness.broker import PROGRAM, BraidProcess
 from harness.cluster_admin import Admin
-from harness.group_calls import GroupClient, data
+from harness.group_calls import GroupClient
 from harness.server_process import HOST, reserve_port, wait_until
 from harness.transaction_calls import GROUP, Refused, Session, parse_batches
 from harness.wire import Client, frame, header, text
@@ -267,7 +267,7 @@ def read(run: Run) -> None:
 def rebalance(run: Run) -> None:
     """The time includes the members' own, since one thread plays all of them. Each has new user data every time, which starts the rebalance."""
     def join(member_id: str, client: GroupClient, number: int) -> None:
-        client.send_join("g", member_id, 45_000, 60_000, protocol_type="consumer", metadata=one_topic + data(b"%d" % number))
+        client.send_join("g", member_id, 45_000, 60_000, protocol_type="consumer", metadata=one_topic + frame(b"%d" % number))
 
     def seconds_of(number: int) -> float:
         for member_id, client in members.items():
@@ -278,7 +278,7 @@ def rebalance(run: Run) -> None:
         return time.monotonic() - began
 
     count, one_topic = 10 if run.options.smoke else 500, struct.pack(">hi", 0, 1) + text("t")  # version 0 of the consumer protocol
-    assignments = [one_topic + struct.pack(">3i", 2, index, count + index) + data(b"") for index in range(count)]
+    assignments = [one_topic + struct.pack(">3i", 2, index, count + index) + frame(b"") for index in range(count)]
     with started(run) as target, contextlib.ExitStack() as stack:
         target.create("t", 2 * count)
         stack.enter_context(contextlib.closing(Session(target.port))).committed("g", "t")  # waits for the coordinator

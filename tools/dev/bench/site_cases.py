@@ -8,7 +8,6 @@ import itertools
 import json
 import math
 import os
-import struct
 import tempfile
 import time
 from collections.abc import Callable, Sequence
@@ -18,10 +17,11 @@ from bench.deployment import Deployment
 from bench.processes import MIB, WAIT_SECONDS, Child, Failed
 from bench.results import progress
 from harness import fetched
-from harness.group_calls import OFFSET_COMMIT, Answer, GroupClient
+from harness.group_calls import COMMIT_VERSION, GroupClient, commit_request
 from harness.http_pages import scrape
+from harness.schema_client import first_error, response_of
 from harness.server_process import wait_until
-from harness.wire import frame, header, text
+from harness.transaction_calls import GROUP, Session
 
 Figures = dict[str, float]
 Command = Sequence[object]
@@ -172,31 +172,24 @@ class Site:
             report = json.loads(consumer.output(2 * WAIT_SECONDS))
         return {row: value for name, percentiles in report["latency_ms"].items() for row, value in percentile_figures(name, percentiles).items()}
 
-    def _coordinator(self, group: str) -> int:
-        """Returns the id of the group's coordinator, once that has loaded the group's partition."""
-        def find() -> int:
-            found = self.target.admin().call("find_coordinator", 2, key=group, key_type=0)
-            is_loaded = not found["error_code"] and not self.target.admin(found["node_id"]).call("offset_fetch", 5, group_id=group, topics=[])["error_code"]
-            return int(found["node_id"]) if is_loaded else 0
-        return wait_until(find, f"the coordinator of {group}", WAIT_SECONDS)
-
     def commit_pipelined(self) -> Figures:
         """Sends all OffsetCommit requests on one connection without waiting for a response. The fsyncs are the coordinator's."""
         group, topic, count = f"site-{next(_group_numbers)}", self.topics[0], self.options.commits
-        broker = self.target.brokers[self._coordinator(group)]
-        start = header(OFFSET_COMMIT, 7) + text(group) + struct.pack(">i", -1) + text("") + text(None) + struct.pack(">i", 1) + text(topic)
-        requests = b"".join(frame(start + struct.pack(">iiqi", 1, 0, offset, -1) + text("")) for offset in range(1, count + 1))
+        with contextlib.closing(Session(*(each.port for each in self.target.brokers.values() if each.running))) as session:
+            session.committed(group, topic, stable=False)  # waits until the coordinator has loaded the group's partition
+            port = session.port_of((GROUP, group))
+        broker = next(each for each in self.target.brokers.values() if each.port == port)
+        requests = b"".join(commit_request(group, topic, {0: offset}) for offset in range(1, count + 1))
         with concurrent.futures.ThreadPoolExecutor(1) as sender, GroupClient(broker.port) as client:
             client.commit(group, topic, {0: 0})
             fsyncs = scrape(broker).sum(FSYNCS) if self.is_braid else 0
             began = time.monotonic()
             sending = sender.submit(client.send, requests)
-            for _ in range(count):
-                response = Answer(client.receive_answer())
-                response.skip_to_partition()
-                response.must_be_good()
+            responses = [client.receive_response() for _ in range(count)]
             figures = {"time for all, s": time.monotonic() - began}
             sending.result()
+            if errors := {first_error(response_of("offset_commit", COMMIT_VERSION, each)) for each in responses} - {0}:
+                raise Failed(f"OffsetCommit failed with the errors {sorted(errors)}")
             if self.is_braid:
                 figures["fsyncs"] = scrape(broker).sum(FSYNCS) - fsyncs
             if (stored := client.committed(group, topic, [0])[0]) != count:
