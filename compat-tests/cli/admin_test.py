@@ -16,9 +16,10 @@ import unittest
 import confluent_kafka
 
 from cli_case import FAST_GROUPS, CliCase
-from harness import kafka, servers, share_calls
+from harness import share_calls
 from harness.broker import PATIENCE_SECONDS, PROGRAM, Broker, eventually
 from harness.cluster import Cluster
+from harness.products import Kafka
 from harness.server_process import clean_environment, reserve_port
 from harness.transaction_calls import Producer, Refused, Session
 
@@ -43,12 +44,8 @@ def server():
         single |= {"transaction.state.log.min.isr": 1, "share.coordinator.state.topic.min.isr": 1, "log.retention.ms": -1}
         listener = {"listeners+": SASL_LISTENER, "advertised.listeners+": SASL_LISTENER, "listener.security.protocol.map+": "SASL_PLAINTEXT:SASL_PLAINTEXT",
                     **{f"listener.name.sasl_plaintext.scram-sha-{bits}.sasl.jaas.config": f"{SCRAM_MODULE};" for bits in (256, 512)}}
-        with tempfile.TemporaryDirectory(prefix="braid-") as directory:
-            (port,) = servers.start(kafka.Kafka, directory, 1, 0, SETTINGS | SASL | single | listener)
-            try:
-                yield port
-            finally:
-                servers.stop(directory)
+        with Cluster(1, SETTINGS | SASL | single | listener, product=Kafka()) as cluster:
+            yield cluster.brokers[1].port
     else:
         with Broker(SETTINGS | SASL | {"listeners": f"PLAINTEXT://127.0.0.1:0,{SASL_LISTENER}"}) as broker:
             yield broker.port

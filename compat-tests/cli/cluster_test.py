@@ -4,21 +4,19 @@ import collections
 import itertools
 import json
 import os
-import pathlib
 import signal
 import sys
-import tempfile
 import threading
 import unittest
 
 import confluent_kafka
 
 from cli_case import FAST_GROUPS, CliCase
-from harness import fetched, kafka, servers
-from harness.braid import BraidUnderTest
-from harness.products import CLUSTER_DEFAULTS
+from harness import fetched, kafka
+from harness.cluster import Cluster
+from harness.products import Braid, Kafka
 from harness.secure_broker import AUTHORIZER, PLAIN_MODULE, SCRAM_MODULE
-from harness.server_process import TIMEOUT_SECONDS, reserve_port, wait_until
+from harness.server_process import TIMEOUT_SECONDS, wait_until
 
 ON_KAFKA = os.environ.get("BRAID_SERVER") == "kafka"
 LONG = ON_KAFKA or bool(os.environ.get("BRAID_FULL"))
@@ -37,37 +35,23 @@ if ON_KAFKA:
 THROTTLE_KEYS = ("throttled.rate", "throttled.replicas", "replica.alter.log.dirs")
 
 
-def kafka_settings(nodes):
-    """Only the first node is a controller, so that the others can come and go."""
-    first, *others = kafka.Kafka.settings(nodes)
-    voter = {"controller.quorum.voters": first["controller.quorum.voters"].split(",")[0]}
-    return [first | voter, *(own | voter | {"process.roles": "broker", "listeners": own["advertised.listeners"]} for own in others)]
-
-
 class ClusterCase(CliCase):
     """Every broker has two directories."""
 
     def configure(self, count, settings):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-"))).resolve()
-        self.addCleanup(servers.stop, self.folder)
-        self.kind = kafka.Kafka if ON_KAFKA else BraidUnderTest
-        nodes = [servers.Node(number, reserve_port(), self.folder / f"node-{number}") for number in range(1, count + 1)]
-        defaults = {} if ON_KAFKA else {key: value for key, value in CLUSTER_DEFAULTS.items() if value is not None}
-        self.brokers = {}
-        for node, own in zip(nodes, kafka_settings(nodes) if ON_KAFKA else self.kind.settings(nodes), strict=True):
-            node.folder.mkdir()
-            own |= {"log.dirs": f"{node.folder}/a,{node.folder}/b", **({} if ON_KAFKA else {"http.listener": ""})}
-            servers.write_config(node, own | defaults | FAST_GROUPS | settings)
-            self.kind.format(node)
-            self.brokers[node.id] = servers.NodeProcess(self.kind, node)
-            self.addCleanup(self.brokers[node.id].close)
-        self.bootstrap = f"127.0.0.1:{nodes[0].port}"
+        """In Kafka, only the first broker is a controller, so that the others can come and go."""
+        cluster = self.enterContext(Cluster(1, FAST_GROUPS | settings, etcd_members=int(count > 1), product=Kafka() if ON_KAFKA else Braid(), start=False))
+        for _ in range(count - 1):
+            cluster.add_broker(start=False)
+        self.folder, self.brokers, self.bootstrap = cluster.directory, cluster.brokers, cluster.brokers[1].address
+        for broker in self.brokers.values():
+            broker.settings["log.dirs"] = f"{broker.directory}/a,{broker.directory}/b"
 
     def start_brokers(self, *ids):
         for each in ids:
             self.brokers[each].start(wait=False)
         for each in ids:
-            servers.wait_until_ready(self.brokers[each])
+            self.brokers[each].await_start()
         self.await_state(lambda state: {each["broker"] for each in state["brokers"] if each["state"] == "up"} >= set(ids), "the brokers to be listed")
 
     def state(self):
@@ -199,10 +183,10 @@ class OneBroker(ClusterCase):
 
     @unittest.skipIf(ON_KAFKA, "it restarts the broker without one of its directories")
     def test_a_removed_directory_is_uncordoned(self):
-        broker, directory = self.brokers[1], f"{self.folder}/node-1/b"
+        broker, directory = self.brokers[1], f"{self.folder}/broker-1/b"
         self.braid(f"cluster drain 1 --directory {directory} --execute")
         broker.stop()
-        broker.node.config.write_text(broker.node.config.read_text().replace(f",{directory}", ""))
+        broker.settings["log.dirs"] = f"{broker.directory}/a"
         self.start_brokers(1)
         self.assert_fails("cluster uncordon 1 --directory /nowhere", "no directory /nowhere")
         self.assertIn("cordoned.log.dirs", self.braid("config list"))
@@ -214,7 +198,7 @@ class OneBroker(ClusterCase):
     def test_directories_are_drained_and_balanced_and_features_change(self):
         self.braid("topic create orders --partitions 6")
         self.braid("topic produce orders", stdin=b"book\n")
-        directory = f"{self.folder}/node-1/b"
+        directory = f"{self.folder}/broker-1/b"
         self.assertIn("Nothing was changed", self.braid(f"cluster drain 1 --directory {directory}"))
         self.await_counts("directories", "state", ["online", "online"])
         drained = self.braid(f"cluster drain 1 --directory {directory}/ --execute")

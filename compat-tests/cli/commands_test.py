@@ -6,16 +6,16 @@ import os
 import signal
 import subprocess
 import sys
-import tempfile
 import unittest
 
 import confluent_kafka
 
 from cli_case import FAST_GROUPS, CliCase
-from harness import fetched, kafka, servers
+from harness import fetched, kafka
 from harness.broker import PATIENCE_SECONDS, Broker, eventually
 from harness.cluster import Cluster
 from harness.consumer_member import ConsumerMember
+from harness.products import Kafka
 from harness.schema_client import call
 
 SERVER = os.environ.get("BRAID_SERVER", "broker")
@@ -30,12 +30,8 @@ def server():
     elif SERVER == "kafka":
         single = {"offsets.topic.replication.factor": 1, "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1,
                   "log.retention.ms": -1}
-        with tempfile.TemporaryDirectory(prefix="braid-") as directory:
-            (port,) = servers.start(kafka.Kafka, directory, 1, 0, FAST_GROUPS | single)
-            try:
-                yield f"127.0.0.1:{port}"
-            finally:
-                servers.stop(directory)
+        with Cluster(1, FAST_GROUPS | single, product=Kafka()) as cluster:
+            yield cluster.bootstrap
     else:
         with Broker(FAST_GROUPS) as broker:
             yield f"127.0.0.1:{broker.port}"

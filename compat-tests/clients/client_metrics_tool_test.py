@@ -1,14 +1,14 @@
 """kafka-client-metrics.sh prints the same against Braid as against Apache Kafka 4.4."""
 
 import os
-import pathlib
 import re
 import subprocess
-import tempfile
 import unittest
 
-from harness import fetched, kafka, servers
+from harness import fetched, kafka
 from harness.broker import Broker
+from harness.cluster import Cluster
+from harness.products import Kafka
 
 TOOL_SECONDS = 300
 # The arguments, and a part of the expected output.
@@ -36,12 +36,10 @@ def run_tool(port, arguments):
 @unittest.skipUnless(os.environ.get("BRAID_FULL"), "starts Apache Kafka")
 class ClientMetricsTool(unittest.TestCase):
     def test_braid_and_kafka_give_the_same_output(self):
-        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-kafka-")))
         try:
-            kafka_port = servers.start(kafka.Kafka, folder, 1, 0, {})[0]
+            kafka_port = self.enterContext(Cluster(1, product=Kafka())).brokers[1].port
         except fetched.NotRun as missing:
             self.skipTest(str(missing))
-        self.addCleanup(servers.stop, folder)
         broker = self.enterContext(Broker())
         for arguments, expected in STEPS:
             with self.subTest(arguments):

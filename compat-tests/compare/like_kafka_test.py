@@ -3,15 +3,16 @@
 import json
 import random
 import sys
-import tempfile
 import unittest
 
 import confluent_kafka
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from compare_test import medians
-from harness import fetched, kafka, servers
+from harness import fetched, kafka
 from harness.broker import PATIENCE_SECONDS
+from harness.cluster import Cluster
+from harness.products import Kafka
 from harness.schema_client import call
 from harness.server_process import wait_until
 from like_test import LikeTest, state_of
@@ -67,9 +68,7 @@ class FromKafka(LikeTest):
         wait_until(is_compacted, "Kafka to compact", PATIENCE_SECONDS, poll_seconds=0.3)
 
     def test_skew_compression_transactions_and_compaction(self):
-        folder = self.enterContext(tempfile.TemporaryDirectory(prefix="braid-"))  # log.dirs cannot have the comma of self.directory
-        port, = servers.start(kafka.Kafka, folder, 1, 0, KAFKA)
-        self.addCleanup(servers.stop, folder)
+        port = self.enterContext(Cluster(1, KAFKA, product=Kafka())).brokers[1].port
         self.fill(port)
         before = state_of(port), stored_bytes(port, "clicks")
         ended, results = self.compare("--like", f"127.0.0.1:{port}", "--rounds", "1", "--bytes", "8MiB")

@@ -6,7 +6,8 @@ import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
-from harness import braid, servers
+from command_line import main
+from harness.products import LAYOUT_ONLY, Braid
 
 if __name__ == "__main__":
-    servers.command_line(braid.Braid, "braid.py")
+    main(Braid(defaults=LAYOUT_ONLY))

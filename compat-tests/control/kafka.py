@@ -6,7 +6,8 @@ import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
-from harness import kafka, servers
+from command_line import main
+from harness.products import Kafka
 
 if __name__ == "__main__":
-    servers.command_line(kafka.Kafka, "kafka.py")
+    main(Kafka())

@@ -87,8 +87,14 @@ class ClusterBroker(ServerProcess):
     def is_started(self) -> bool:
         return self.product.is_started(self)
 
+    def format(self) -> None:
+        if command := self.product.format_command(self):
+            done = subprocess.run(command, capture_output=True, text=True, stdin=subprocess.DEVNULL, timeout=self.START_SECONDS, check=False,
+                                  **self._popen_options)
+            assert done.returncode == 0, f"cannot format {self.directory.name}: {(done.stdout + done.stderr)[-1500:]}"
+
     def start(self, wait: bool = True) -> None:
-        self.product.format(self)
+        self.format()
         super().start(wait)
 
     def kill_and_restart(self) -> None:
@@ -193,7 +199,7 @@ class Cluster:
         """Starts all brokers that are not running, at the same time."""
         stopped = [broker for broker in self.brokers.values() if not broker.running]
         for broker in stopped:
-            self.product.format(broker)
+            broker.format()
         for broker in stopped:
             broker.start(wait=False)
         for broker in stopped:

@@ -3,7 +3,6 @@
 import abc
 import os
 import re
-import subprocess
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
@@ -45,8 +44,9 @@ class Product(abc.ABC):
         """For brokers that keep the metadata themselves. The voters are the brokers that the cluster was created with."""
         return {}
 
-    def format(self, broker: "ClusterBroker") -> None:  # noqa: B027 (most need none)
-        """Runs before each start."""
+    def format_command(self, broker: "ClusterBroker") -> list[str]:
+        """What must run before the next start, if anything."""
+        return []
 
     @abc.abstractmethod
     def command(self, broker: "ClusterBroker") -> list[str]:
@@ -94,14 +94,12 @@ class Kafka(Product):
                 settings["advertised.listeners"] += f",CONTROLLER://{broker.controller_route}"
         return settings
 
-    def format(self, broker: "ClusterBroker") -> None:
-        """Only new storage is formatted. This creates the users in Braid's sasl.scram.bootstrap.users."""
-        if (broker.directory / str(broker.settings["log.dirs"]).split(",")[0] / "meta.properties").exists():
-            return
-        done = subprocess.run(self.format_command(broker), capture_output=True, text=True, stdin=subprocess.DEVNULL, timeout=self.start_seconds, check=False)
-        assert done.returncode == 0, f"cannot format {broker.directory.name}: {(done.stdout + done.stderr)[-1500:]}"
-
     def format_command(self, broker: "ClusterBroker") -> list[str]:
+        first = broker.directory / str(broker.settings["log.dirs"]).split(",")[0]
+        return [] if (first / "meta.properties").exists() else self.storage_tool(broker)
+
+    def storage_tool(self, broker: "ClusterBroker") -> list[str]:
+        """It also creates the users in Braid's sasl.scram.bootstrap.users."""
         users = re.findall(r"SCRAM-SHA-\d+=\[.*?]", str(broker.settings.get("sasl.scram.bootstrap.users")))
         return list(kafka.java("kafka.tools.StorageTool", "format", "-t", KAFKA_CLUSTER_ID, "-c", broker.write_config(),
                                *(f"--add-scram={user}" for user in users), version=self.version))

@@ -6,9 +6,9 @@ import tempfile
 import unittest
 
 from guards import emptiness, summary
-from harness.kafka import Kafka, fetched, jars
-from harness.server_process import reserve_port
-from harness.servers import Node, NodeProcess
+from harness.cluster import Cluster
+from harness.kafka import fetched, jars
+from harness.products import Kafka
 from kills import KilledBroker
 from rules import findings
 
@@ -26,16 +26,8 @@ class KilledKafka(KilledBroker):
     relocates = False
 
     def _start(self):
-        self.broker = NodeProcess(Kafka, self.broker.node if self.broker else self._new_node())
+        self.broker = self.broker or Cluster(1, SETTINGS, product=Kafka(), start=False, directory=self.directory).brokers[1]
         self.broker.start()
-
-    def _new_node(self):
-        node = Node(1, reserve_port(), self.directory / "node")
-        node.folder.mkdir()
-        own, = Kafka.settings([node])
-        node.config.write_text("".join(f"{key}={value}\n" for key, value in {**own, **SETTINGS}.items()))
-        Kafka.format(node)
-        return node
 
 
 class Control(unittest.TestCase):

@@ -12,10 +12,10 @@ import unittest
 
 from authorization.access_calls import ALLOW, AUTHORIZER, DENY, PLAIN_MODULE, PREFIXED, acl, acl_filter, new_topic, quota, require, secured
 from authorization.user_client import UserClient, password_of
-from harness import kafka, servers
 from harness.broker import PROGRAM, run
 from harness.cluster import Cluster
 from harness.http_pages import scrape
+from harness.products import Kafka
 from harness.server_process import HOST, clean_environment, wait_until
 from mirror_case import QUICK, SMALL, MirrorCase, commit, keyed, send
 
@@ -304,11 +304,9 @@ class Commands(CheckCase):
 @unittest.skipUnless(FULL, "it starts Apache Kafka")
 class FromKafka(CheckCase):
     def test_kafkas_acls_quotas_users_and_denials_are_understood(self):
-        folder = self.folder() / "kafka"
         settings = secured(["mirror"]) | {"offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 1, "log.retention.hours": 1,
                                           "sasl.scram.bootstrap.users": "SCRAM-SHA-256=[name=ann,password=secret]"}
-        port, = servers.start(kafka.Kafka, folder, 1, 0, settings)
-        self.addCleanup(servers.stop, folder)
+        port = self.enterContext(Cluster(1, settings, product=Kafka())).brokers[1].port
         admin = self.enterContext(UserClient(port, "admin"))
         require(admin, "create_topics", 5, topics=[new_topic("orders")], timeout_ms=30_000)
         require(admin, "alter_client_quotas", 1, entries=[quota({"user": None, "client-id": "app"}, producer_byte_rate=1000),

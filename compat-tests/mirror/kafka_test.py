@@ -16,8 +16,10 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "suites"))
 
 import exactly_once
 import kafka_applications
-from harness import fetched, kafka, servers
+from harness import fetched, kafka
+from harness.cluster import Cluster
 from harness.cluster_admin import Admin
+from harness.products import Product
 from harness.records_on_the_wire import record_batch
 from harness.schema_client import call
 from harness.server_process import HOST, wait_until
@@ -42,42 +44,37 @@ def old_java(*arguments):
     return ["java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx512m", "-cp", f"{place / 'jars'}/*", *map(str, arguments)]
 
 
-class ZooKeeper:
-    ready = "binding to port"
+class OldKafka(Product):
+    name, ready, start_seconds = "kafka", "] started", JVM_SECONDS
 
-    @staticmethod
-    def settings(nodes):
-        return [{"clientPort": node.port, "clientPortAddress": HOST, "dataDir": node.folder / "data", "admin.enableServer": "false"} for node in nodes]
+    def __init__(self, main_class="kafka.Kafka"):
+        super().__init__("java", [main_class], {})
 
-    @staticmethod
-    def format(node):
-        """It needs none."""
+    def settings(self, broker):
+        return {"node.id": None, "broker.id": broker.id, "log.dirs": broker.directory / "data"}
 
-    @staticmethod
-    def command(node):
-        return old_java("org.apache.zookeeper.server.ZooKeeperServerMain", node.config)
+    def command(self, broker):
+        return old_java(*broker.arguments, broker.write_config())
 
 
-class OldKafka(ZooKeeper):
-    ready = "] started"
+class ZooKeeper(OldKafka):
+    name, ready = "zookeeper", "binding to port"
 
-    @staticmethod
-    def settings(nodes):
-        return [{"broker.id": node.id, "listeners": f"PLAINTEXT://{HOST}:{node.port}", "log.dirs": node.folder / "data"} for node in nodes]
+    def __init__(self):
+        super().__init__("org.apache.zookeeper.server.ZooKeeperServerMain")
 
-    @staticmethod
-    def command(node):
-        return old_java("kafka.Kafka", node.config)
+    def settings(self, broker):
+        return {"clientPort": broker.port, "clientPortAddress": HOST, "dataDir": broker.directory / "data", "admin.enableServer": "false"}
 
 
 class KafkaCase(MirrorCase):
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-")))
 
-    def server(self, kind, name, settings):
-        port, = servers.start(kind, self.folder / name, 1, 0, settings)
-        self.addCleanup(servers.stop, self.folder / name)
-        return port
+    def server(self, settings, product=kafka_applications.SOURCE_KAFKA):
+        """Returns the port. The server that was started last is self.kafka."""
+        self.kafka = self.enterContext(Cluster(1, settings, product=product)).brokers[1]
+        return self.kafka.port
 
     def application(self, command):
         process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=self.enterContext((self.folder / "application.log").open("a")),
@@ -149,15 +146,14 @@ class FromKafka(KafkaCase):
                     mirror.kill()
                     mirror.start()
                 await_progress()
-                servers.kill_and_restart(kafka_applications.SourceKafka, self.folder / "kafka")
+                self.kafka.kill_and_restart()
                 await_progress()
             finally:
                 stopped.set()
             load.result()
 
     def test_records_a_lagging_group_and_a_streams_application_move_over(self):
-        port = self.server(kafka_applications.SourceKafka, "kafka",
-                           {**KAFKA, "log.initial.task.delay.ms": 0, "log.flush.start.offset.checkpoint.interval.ms": 500})
+        port = self.server({**KAFKA, "log.initial.task.delay.ms": 0, "log.flush.start.offset.checkpoint.interval.ms": 500})
         source = f"{HOST}:{port}"
         theirs, _ = self.fill(port, 2)
         for topic in ("events", "counts"):
@@ -166,7 +162,7 @@ class FromKafka(KafkaCase):
         ours = self.ours = self.session(mirror.port)
         for topic, partitions in TOPICS.items():
             self.assert_same(theirs, ours, topic, partitions)
-        saved_starts = self.folder / "kafka/node-1/data/log-start-offset-checkpoint"  # Kafka forgets the others when it is killed
+        saved_starts = self.kafka.directory / "data/log-start-offset-checkpoint"  # Kafka forgets the others when it is killed
         wait_until(lambda: "trimmed 0 17" in saved_starts.read_text(), "Kafka to save the log start")
         self.kill_both_under_load(port, mirror)
 
@@ -199,7 +195,7 @@ class FromKafka(KafkaCase):
         self.assertEqual(sorted(self.counts(mirror.address)), list(range(1, 1201)))
 
     def test_a_repeated_commit_gets_the_response_of_kafka(self):
-        port = self.server(kafka_applications.SourceKafka, "kafka", KAFKA)
+        port = self.server(KAFKA)
         theirs = self.session(port)
         theirs.create("sink")
         saved = {(version, commits): transaction(theirs, f"job-{version}-{int(commits)}", "sink", version, commits)
@@ -217,8 +213,7 @@ class FromKafka(KafkaCase):
 
     def test_share_groups_and_deletions_move_over(self):
         shares = {"share.coordinator.state.topic.num.partitions": 1}
-        port = self.server(kafka_applications.SourceKafka, "kafka",
-                           {**KAFKA, **shares, "share.coordinator.state.topic.replication.factor": 1, "share.coordinator.state.topic.min.isr": 1})
+        port = self.server({**KAFKA, **shares, "share.coordinator.state.topic.replication.factor": 1, "share.coordinator.state.topic.min.isr": 1})
         theirs = self.session(port)
         theirs.create("jobs", 2)
         for partition in range(2):
@@ -244,7 +239,7 @@ class FromKafka(KafkaCase):
         ours = self.session(braid.port)
         ours.create("orders", 3, {"tag.header": "tag", "flush.mode": "async", "index.enable": "true", "retention.ms": -1})
         send(ours, "orders", keyed(("k", "book")), 2)
-        port = self.server(kafka_applications.SourceKafka, "kafka", KAFKA)
+        port = self.server(KAFKA)
         documented, = re.findall(r"```properties\n(.*?)```", (HERE.parents[1] / "docs/guides/migrating.md").read_text(), re.S)
         settings = {"braid.bootstrap.servers": braid.address, "kafka.bootstrap.servers": f"{HOST}:{port}", "plugin.discovery": "service_load",
                     **{f"kafka.{key}": value for key, value in kafka_applications.WORKER.items()}}
@@ -257,8 +252,8 @@ class FromKafka(KafkaCase):
 
 class FromOldestKafka(KafkaCase):
     def test_records_and_offsets_move_over(self):
-        zookeeper = self.server(ZooKeeper, "zookeeper", {})
-        port = self.server(OldKafka, "kafka", {**KAFKA, "zookeeper.connect": f"{HOST}:{zookeeper}"})
+        zookeeper = self.server({}, ZooKeeper())
+        port = self.server({**KAFKA, "zookeeper.connect": f"{HOST}:{zookeeper}"}, OldKafka())
         wait_until(lambda: call(port, "metadata", 4, {"topics": []})["brokers"], "the controller to know the broker")
         theirs, writer = self.fill(port, 1)
         theirs.create("old", 1, {"message.format.version": "0.10.2"})

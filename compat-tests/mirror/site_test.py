@@ -7,7 +7,7 @@ import subprocess
 import threading
 
 from authorization.access_calls import AUTHORIZER, DENY, PREFIXED, acl, acl_filter, quota
-from harness import kafka, servers
+from harness import kafka
 from harness.server_process import HOST, wait_until
 from harness.share_calls import GROUP_RESOURCE, configure_group, set_start_offsets
 from kafka_test import HERE, JVM_SECONDS, KAFKA, KafkaCase, exactly_once, kafka_applications, run_if_kafka_is_available
@@ -98,7 +98,7 @@ class WholeSite(KafkaCase):
         self.start_consumers("none")
 
     def test_every_application_continues_where_it_stopped(self):
-        port = self.server(kafka_applications.SourceKafka, "kafka", SOURCE)
+        port = self.server(SOURCE)
         self.site, theirs = f"{HOST}:{port}", self.session(port)
         self.start_on_kafka(theirs)
         self.feed(BACKLOG_RECORDS)
@@ -129,7 +129,7 @@ class WholeSite(KafkaCase):
 
         self.command("promote", "--all")
         ours, rules = self.session(mirror.port), access_rules(theirs)
-        servers.stop(self.folder / "kafka")
+        self.kafka.stop()
         self.assertEqual([len(each) for each in rules], [2, 2])
         self.assertEqual(access_rules(ours), rules)
         asked = {"resource_type": GROUP_RESOURCE, "resource_name": "share", "configuration_keys": ["share.delivery.count.limit"]}

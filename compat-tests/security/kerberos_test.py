@@ -15,10 +15,12 @@ import time
 import unittest
 
 from gssapi_client import NO_LAYER, GssapiClient, Initiator, token_request
-from harness import fetched, kafka, servers
+from harness import fetched, kafka
 from harness.broker import PATIENCE_SECONDS, Broker, eventually, run
-from harness.certificates import AUTHORITY, FOLDER, file_with, properties_file
+from harness.certificates import AUTHORITY, file_with, properties_file
+from harness.cluster import Cluster
 from harness.kdc import BROKER, KRB5_MODULE, REALM, Kdc, keytab_login
+from harness.products import Kafka
 from harness.records_on_the_wire import create_topic
 from harness.secure_broker import AUTHORIZER, PASSWORD, PLAIN_MODULE, SCRAM_MODULE, SecureBroker
 from harness.server_process import reserve_port
@@ -89,22 +91,16 @@ def probe(ports, topic, command, protocol="SASL_PLAINTEXT", seconds=0):
     return done.stdout + done.stderr[-2000:]
 
 
-class KafkaWithKdc(kafka.Kafka):
-    @staticmethod
-    def command(node):
-        return kafka.java(f"-Djava.security.krb5.conf={KDC.profile}", "kafka.Kafka", node.config)
-
-
 class Logins(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         more = {"connections.max.reauth.ms": 600_000}
         if ON_KAFKA:
-            cls.addClassCleanup(servers.stop, FOLDER)
             cls.ports = {"PLAINTEXT": reserve_port(), "SASL_PLAINTEXT": reserve_port()}
             more |= dict.fromkeys(("listeners+", "advertised.listeners+"), f"SASL_PLAINTEXT://localhost:{cls.ports['SASL_PLAINTEXT']}")
             more |= {"listener.security.protocol.map+": "SASL_PLAINTEXT:SASL_PLAINTEXT", "offsets.topic.replication.factor": 1}
-            servers.start(KafkaWithKdc, FOLDER, 1, cls.ports["PLAINTEXT"], settings() | more)
+            product = Kafka(arguments=[*kafka.QUICK_START, f"-Djava.security.krb5.conf={KDC.profile}"])
+            cls.enterClassContext(Cluster(1, settings() | more, product=product, first_port=cls.ports["PLAINTEXT"]))
         else:
             cls.broker = cls.enterClassContext(kerberos_broker(more))
             cls.ports = cls.broker.ports

@@ -6,11 +6,13 @@ import tempfile
 import time
 import unittest
 
-from harness import fetched, kafka, servers
+from harness import fetched, kafka
 from harness.admin_calls import describe_configs
 from harness.broker import eventually
-from harness.certificates import FOLDER, client_context, file_with
+from harness.certificates import client_context, file_with
+from harness.cluster import Cluster
 from harness.identity_provider import JWKS_URL, OAUTH, OAUTH_MODULE
+from harness.products import Kafka
 from harness.secure_broker import AUTHORIZER, MECHANISMS, PASSWORD, PLAIN_MODULE, SASL, SCRAM_MODULE, SCRAM_USERS, SecureBroker
 from harness.server_process import reserve_port
 from harness.wire import api_versions, frame
@@ -29,19 +31,13 @@ def kafka_settings(sasl_port):
         PREFIX + "oauthbearer.sasl.server.callback.handler.class": "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler"}
 
 
-class KafkaWithJwks(kafka.Kafka):
-    @staticmethod
-    def command(node):
-        return kafka.java(f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={OAUTH[JWKS_URL]}", "kafka.Kafka", node.config)
-
-
 class Protocol(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         if ON_KAFKA:
-            cls.addClassCleanup(servers.stop, FOLDER)
             cls.ports = dict(zip(("PLAINTEXT", "SASL_PLAINTEXT"), (reserve_port(), reserve_port()), strict=True))
-            servers.start(KafkaWithJwks, FOLDER, 1, cls.ports["PLAINTEXT"], kafka_settings(cls.ports["SASL_PLAINTEXT"]))
+            product = Kafka(arguments=[*kafka.QUICK_START, f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={OAUTH[JWKS_URL]}"])
+            cls.enterClassContext(Cluster(1, kafka_settings(cls.ports["SASL_PLAINTEXT"]), product=product, first_port=cls.ports["PLAINTEXT"]))
         else:
             cls.ports = cls.enterClassContext(SecureBroker(EXPIRY)).ports
 

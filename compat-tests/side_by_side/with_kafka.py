@@ -31,11 +31,14 @@ from braid_compat.strict.scenarios.of_consumer_groups import consumer_walk
 from braid_compat.strict.session import SILENT, LeftOut, Session, holds
 from braid_compat.strict.steps import Step
 from braid_compat.temporary_broker import SETTINGS
-from harness import braid, fetched, kafka, servers
+from harness import fetched
+from harness.cluster import Cluster
+from harness.products import LAYOUT_AND_LOOPS, Braid, Kafka, Product
 from random_members import walk_of
 from random_steps import steps_of
 
 FOLDER = fetched.WORK.parent / "side_by_side"
+BRAID = Braid(defaults=LAYOUT_AND_LOOPS)
 BRAID_TABLE = pathlib.Path(__file__).with_name("expected_differences.tsv")
 EXIT_NOT_RUN = 77
 TIMEOUT_SECONDS = 60
@@ -49,15 +52,12 @@ PRODUCTION = {"auto.create.topics.enable": "false", "broker.rack": "rack-{id}", 
 
 
 @contextlib.contextmanager
-def started(kind: Any, name: str, nodes: int = 1) -> Iterator[ClusterInfo]:
+def started(product: Product, name: str, nodes: int = 1) -> Iterator[ClusterInfo]:
     """One node has the settings of the recordings. Several are treated as a cluster that is in use, and their ids do not include 1."""
-    folder = FOLDER / f"{kind.name}-{name}"
-    servers.stop(folder)  # of a run that was cut off
-    try:
-        port = servers.start(kind, folder, nodes, 0, *((SETTINGS, 1) if nodes == 1 else (PRODUCTION, 2)))[0]
-        yield discover([("127.0.0.1", port)], Security(), TIMEOUT_SECONDS, is_temporary=nodes == 1)
-    finally:
-        servers.stop(folder)
+    folder, is_single = FOLDER / f"{product.name}-{name}", nodes == 1
+    settings = {**SETTINGS, "log.dirs": folder / "broker-1/node-1/data"} if is_single else PRODUCTION  # the recordings have a path that ends like this
+    with Cluster(nodes, settings, etcd_members=int(not is_single), product=product, first_id=1 if is_single else 2, directory=folder) as cluster:
+        yield discover([("127.0.0.1", cluster.brokers[min(cluster.brokers)].port)], Security(), TIMEOUT_SECONDS, is_temporary=is_single)
 
 
 def responses_of(cluster: ClusterInfo, scenario: catalog.Scenario) -> list[Any] | str:
@@ -180,7 +180,7 @@ def shortened(differs: Callable[[list[Step]], bool], steps: list[Step], tries: i
 
 def play_seeds(number: int, options: argparse.Namespace, known: ExpectedDifferences) -> int:
     """Runs one pair's share of the seeds."""
-    with started(kafka.Kafka, f"pair-{number}") as of_kafka, started(braid.BraidUnderTest, f"pair-{number}") as of_braid:
+    with started(Kafka(), f"pair-{number}") as of_kafka, started(BRAID, f"pair-{number}") as of_braid:
         pair, failures = Pair([of_kafka, of_braid], known), 0
         for seed in range(options.seed + number, options.seed + options.seeds, options.pairs):
             print(f"seed {seed}, {options.steps} steps", file=sys.stderr, flush=True)
@@ -208,14 +208,14 @@ def main() -> int:
     options, known, failures = parse(), ExpectedDifferences(BRAID_TABLE), 0
     chosen = catalog.scenarios(options.patterns)
     if options.record:
-        with started(kafka.Kafka, "recorded") as cluster:
+        with started(Kafka(), "recorded") as cluster:
             failures += record(cluster, chosen)
-    for kind, counts, table in ((kafka.Kafka, options.kafka, ExpectedDifferences()), (braid.BraidUnderTest, options.braid, known)):
+    for product, counts, table in ((Kafka(), options.kafka, ExpectedDifferences()), (BRAID, options.braid, known)):
         for nodes in counts:
-            with started(kind, str(nodes), nodes) as cluster:
-                failures += check(cluster, f"{kind.name}-on-{nodes}", chosen, table)
+            with started(product, str(nodes), nodes) as cluster:
+                failures += check(cluster, f"{product.name}-on-{nodes}", chosen, table)
                 if nodes > 1 and (cluster_wide := [each for each in chosen if each.is_cluster_wide]):
-                    failures += check(dataclasses.replace(cluster, is_disposable=True), f"{kind.name}-on-{nodes}-disposable", cluster_wide, table)
+                    failures += check(dataclasses.replace(cluster, is_disposable=True), f"{product.name}-on-{nodes}-disposable", cluster_wide, table)
     with concurrent.futures.ThreadPoolExecutor(options.pairs) as pool:
         failures += sum(pool.map(lambda number: play_seeds(number, options, known), range(min(options.pairs, options.seeds))))
     unseen = known.unseen(many_random=options.seeds >= MANY_SEEDS) if 1 in options.braid and options.patterns == ["*"] else []

@@ -13,13 +13,16 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from exactly_once import CheckFailed, Pipeline, kcat, lines_of, produce, run_with_kills
-from harness import fetched, kafka, servers
+from harness import fetched, kafka
+from harness.cluster import Cluster
+from harness.products import Kafka
 from harness.records_on_the_wire import create_topic
 from harness.schema_client import call
 from harness.server_process import reserve_port
 from suite import FAIL, PASS, Suite
 
 HERE = pathlib.Path(__file__).resolve().parent
+SOURCE_KAFKA = Kafka(arguments=kafka.QUICK_START)  # it does too little work for the optimizing compiler
 MIRROR_MAKER_FILE = HERE / "applications/mm2.properties"
 POMS = {"streams": HERE.parent / "retention/streams/pom.xml", "connect": HERE / "applications/pom.xml",
         "flink": HERE / "applications/flink/pom.xml", "spring": HERE / "applications/spring/pom.xml"}
@@ -155,29 +158,18 @@ def group_is_migrated(work: Workspace, source_port: int) -> bool:
     return unread == ["", ""]
 
 
-class SourceKafka(kafka.Kafka):
-    """It does little work, so it is quicker without the optimizing compiler."""
-
-    @staticmethod
-    def command(node: servers.Node) -> Any:
-        return kafka.java("kafka.Kafka", node.config)
-
-
 @contextlib.contextmanager
 def mirror_maker(work: Workspace) -> Iterator[Pipeline]:
     """Runs applications/mm2.properties, with this test's addresses and shorter intervals."""
-    port, = servers.start(SourceKafka, work.folder / "kafka", 1, 0, {"offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 1})
-    try:
+    with Cluster(1, {"offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 1}, product=SOURCE_KAFKA) as cluster:
+        port, source = cluster.brokers[1].port, cluster.bootstrap
         create_topic(port, work.name, 2)
-        source = f"127.0.0.1:{port}"
         settings = {"kafka.bootstrap.servers": source, "braid.bootstrap.servers": work.broker, "listeners": "http://127.0.0.1:0",
                     **{f"braid.{key}": value for key, value in WORKER.items()}, "plugin.discovery": "service_load",
                     **{f"{task}.interval.seconds": 2 for task in ("refresh.groups", "emit.checkpoints", "sync.group.offsets")}}
         file = work.properties(settings, MIRROR_MAKER_FILE.read_text())
         command = java("connect", "org.apache.kafka.connect.mirror.MirrorMaker", file, "--clusters", "braid")
         yield Pipeline(command, work.broker, work.name, functools.partial(produce, source, work.name), is_complete=lambda: group_is_migrated(work, port))
-    finally:
-        servers.stop(work.folder / "kafka")
 
 
 TESTS: dict[str, Callable[[Workspace], contextlib.AbstractContextManager[Pipeline]]] = {
@@ -211,5 +203,5 @@ class KafkaApplications(Suite):
         try:
             with tempfile.TemporaryDirectory(prefix=f"{test}-") as folder, TESTS[test](Workspace(broker, pathlib.Path(folder))) as pipeline:
                 return PASS, run_with_kills(pipeline, self.restart_broker, log)
-        except (CheckFailed, servers.CannotStart, subprocess.SubprocessError) as failure:
+        except (CheckFailed, AssertionError, subprocess.SubprocessError) as failure:
             return FAIL, str(failure)[-300:]

@@ -9,7 +9,6 @@ import collections
 import concurrent.futures
 import dataclasses
 import fnmatch
-import functools
 import json
 import os
 import pathlib
@@ -34,13 +33,15 @@ import report
 import rust_rdkafka
 import scope
 import whole_run
-from harness import braid, fetched, kafka, servers
+from harness import fetched
+from harness.cluster import Cluster
+from harness.products import LAYOUT_AND_LOOPS, Braid, Kafka
 from progress import Progress, say
 from suite import FAIL, PASS, Result, Suite
 
 SUITES = {suite.name: suite for suite in (librdkafka.Librdkafka, go.FranzGo, go.KafkaGo, node_rdkafka.NodeRdkafka, rust_rdkafka.RustRdkafka,
                                           kafka_tools.KafkaTools, librdkafka.ConsumerProtocol, kafka_applications.KafkaApplications)}
-BROKERS = {kind.name: kind for kind in (braid.BraidUnderTest, kafka.Kafka)}
+BROKERS = (Braid.name, Kafka.name)
 GIVEN = "given"  # in place of a name in BROKERS, for a broker that is running already
 NOT_RUN = 77
 
@@ -69,7 +70,7 @@ CLUSTER_SETTINGS = {
 AUTHORIZER_SETTINGS = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found": "true"}
 
 
-def run_suite(suite, kind, tests, brokers_min=1):
+def run_suite(suite, product, tests, brokers_min=1):
     """Yields a Result per test, as they end. Tests that need the same broker share one."""
     profiles = {}
     for test in tests:
@@ -77,19 +78,19 @@ def run_suite(suite, kind, tests, brokers_min=1):
         owner = test if test in suite.with_own_broker else None
         profiles.setdefault((max(suite.brokers(test), brokers_min), tuple(sorted(own.items())), owner), []).append(test)
     for number, ((count, profile, _), sharing) in enumerate(profiles.items()):
-        folder = whole_run.WORK / kind.name / suite.name / f"broker-{number}"
-        servers.stop(folder)  # of a run that was cut off
+        folder = whole_run.WORK / product.name / suite.name / f"broker-{number}"
         settings = {**SETTINGS, **(CLUSTER_SETTINGS if count > 1 else {}), **suite.broker_settings("{port}"), **dict(profile)}
         try:
-            port = servers.start(kind, folder, count, suite.port, settings, suite.node_id)[0]
-        except servers.CannotStart as reason:
+            # In a session of their own, the brokers outlast Ctrl-C until the running tests have ended.
+            cluster = Cluster(count, settings, etcd_members=int(count > 1), product=product, first_id=suite.node_id, first_port=suite.port, directory=folder,
+                              start_new_session=True)
+        except AssertionError as reason:
             yield from (Result(suite.name, test, FAIL, 0, f"no broker: {str(reason)[-200:]}") for test in sharing)
             continue
-        suite.restart_broker = functools.partial(servers.kill_and_restart, kind, folder)
-        try:
-            yield from run_tests(suite, sharing, f"127.0.0.1:{port}", folder.parent / "logs")
-        finally:
-            servers.stop(folder)
+        with cluster:
+            first = cluster.brokers[suite.node_id]
+            suite.restart_broker = first.kill_and_restart
+            yield from run_tests(suite, sharing, first.address, folder.parent / "logs")
 
 
 def run_tests(suite, tests, broker, logs):
@@ -165,7 +166,8 @@ def run(planned: Plan, asked: argparse.Namespace, revision: str, progress: Progr
     if asked.bootstrap_server:
         outcomes = run_tests(suite, planned.tests, asked.bootstrap_server, whole_run.WORK / GIVEN / suite.name / "logs")
     else:
-        outcomes = run_suite(suite, BROKERS[asked.on], planned.tests, 3 if asked.cluster else 1)
+        product = Kafka() if asked.on == Kafka.name else Braid(defaults={**LAYOUT_AND_LOOPS, "storage.layout": asked.layout})
+        outcomes = run_suite(suite, product, planned.tests, 3 if asked.cluster else 1)
     for result in outcomes:
         results.append(result)
         progress.note(result)
@@ -215,7 +217,6 @@ def main(arguments: list[str]) -> int:
     if asked.page:
         page.write()
         return 0
-    os.environ["BRAID_LAYOUT"] = asked.layout
     plans, not_run, chosen = [], {}, selection(asked)
     for name in dict.fromkeys(asked.suites or SUITES):
         if chosen is not None and not any(rule.suite == name for rule in chosen):

@@ -8,10 +8,12 @@ import tempfile
 import time
 import unittest
 
-from harness import fetched, kafka, servers
+from harness import fetched, kafka
 from harness.broker import Broker, eventually
+from harness.cluster import Cluster
 from harness.cluster_admin import Admin
 from harness.config_calls import TOPIC
+from harness.products import Kafka
 from harness.records_on_the_wire import record_batch
 from harness.tiered_topics import special_offsets, tiering_settings
 from harness.transaction_calls import Session
@@ -54,9 +56,8 @@ class BesideKafka(unittest.TestCase):
         plug_in, segments = directory / "plug-in", directory / "segments"
         segments.mkdir()
         fetched.run(["javac", "-cp", kafka.jars(), "-d", plug_in, pathlib.Path(__file__).with_name("DirectoryStorageManager.java")])
-        cls.addClassCleanup(servers.stop, directory / "kafka")
         settings = KAFKA | {"remote.log.storage.manager.class.path": plug_in, "rsm.config.directory": segments}
-        (cls.kafka_port,) = servers.start(kafka.Kafka, directory / "kafka", 1, 0, settings)
+        cls.kafka_port = cls.enterClassContext(Cluster(1, settings, product=Kafka())).brokers[1].port
         cls.braid_port = cls.enterClassContext(Broker(tiering_settings(directory / "bucket"))).port
 
     def test_the_same_configurations_are_refused(self):

@@ -5,18 +5,15 @@ import dataclasses
 import os
 import pathlib
 import re
-import shutil
-import tempfile
 from collections.abc import Iterator, Mapping
-from typing import Any, Self
+from typing import Self
 
 from bench.processes import Failed, counter, cpu_seconds, die_with_parent
-from harness import braid, servers
-from harness.broker import READY
+from harness.cluster import Cluster, ClusterBroker
 from harness.cluster_admin import Admin
-from harness.etcd import Etcd
 from harness.http_pages import scrape
-from harness.server_process import HOST, ServerProcess, reserve_port, wait_until
+from harness.products import LAYOUT_ONLY, Braid, Product
+from harness.server_process import wait_until
 from volume.limits import Model
 from volume.mount import VolumeError, mounted
 
@@ -34,88 +31,53 @@ class Volumes:
     has_room_for_others: bool = False  # the data directory is a folder of the volume instead of its root
 
 
-@dataclasses.dataclass(frozen=True)
-class BraidBuild:
-    """A kind of server, like TunedKafka, that leaves the start of etcd to the Deployment."""
+class BraidBuild(Braid):
+    """With the broker's own defaults, and started from a configuration file as Kafka is."""
 
-    program: str
-    arguments: tuple[str, ...] = ()
-    ready = READY
+    def __init__(self, program: str, arguments: tuple[str, ...] = ()) -> None:
+        super().__init__(os.path.abspath(program), arguments, LAYOUT_ONLY)
 
-    def settings(self, nodes: list[servers.Node]) -> list[Settings]:
-        return [own for node in nodes for own in braid.Braid.settings([node])]
+    def settings(self, broker: ClusterBroker) -> Settings:
+        return {"log.dirs": broker.directory / "data"}
 
-    def settings_to_join(self, node: servers.Node) -> Settings:
-        """Where an added broker differs from the first one."""
-        return self.settings([node])[0]
-
-    def format(self, node: servers.Node) -> None:
-        """The broker does so itself."""
-
-    def command(self, node: servers.Node) -> list[str]:
-        return [os.path.abspath(self.program), "serve", "--config", str(node.config), *self.arguments]
-
-
-class KafkaProcess(servers.NodeProcess):
-    """A benchmarked Kafka logs only errors, so it is asked whether it has started."""
-
-    POLL_SECONDS = 0.2
-
-    def is_started(self) -> bool:
-        with contextlib.suppress(OSError, AssertionError):
-            return any(broker["node_id"] == self.node.id for broker in Admin(self.port).metadata()["brokers"])
-        return False
+    def command(self, broker: ClusterBroker) -> list[str]:
+        return [broker.program, "serve", "--config", str(broker.write_config()), *broker.arguments]
 
 
 class Deployment:
     """Starts when it is created. Closing it kills its processes and deletes its data."""
 
-    def __init__(self, kind: Any, parent: pathlib.Path, settings: Settings, count: int = 1, environment: Mapping[str, str] | None = None,
+    def __init__(self, product: Product, parent: pathlib.Path, settings: Settings, count: int = 1, environment: Mapping[str, str] | None = None,
                  volumes: Volumes | None = None) -> None:
-        self.folder = pathlib.Path(tempfile.mkdtemp(dir=parent))
-        self.brokers: dict[int, servers.NodeProcess] = {}
-        self.services: list[ServerProcess] = []
+        self._cluster = Cluster(count, settings, etcd_members=int(count > 1), product=product, start=False, parent_directory=str(parent),
+                                preexec_fn=die_with_parent)
+        self.folder, self.brokers, self.services = self._cluster.directory, self._cluster.brokers, self._cluster.etcd.members
         self.volumes: list[pathlib.Path] = []  # their mount points
         self.anonymous_mib_max = 0.0
         self.warmed_up: dict[str, bool] = {}  # by workload: whether its rate stopped rising
         self._settings: dict[int, Settings] = {}
-        self._kind, self._environment, self._volumes = kind, environment or {}, volumes
-        self._mounts = contextlib.ExitStack()
+        self._environment, self._volumes = environment or {}, volumes
         try:
-            self._start(kind, settings, count)
+            for broker in self.brokers.values():
+                self._prepare(broker)
+            self.start()
         except BaseException:
             self.close()
             raise
 
-    def _start(self, kind: Any, settings: Settings, count: int) -> None:
-        if count > 1 and isinstance(kind, BraidBuild):
-            etcd = Etcd(self.folder, preexec_fn=die_with_parent)
-            self.services += etcd.members
-            etcd.start()
-            settings = {"cluster.etcd.endpoints": etcd.members[0].url, **settings}
-        nodes = [servers.Node(node_id, reserve_port(), self.folder / f"node-{node_id}") for node_id in range(1, count + 1)]
-        for node, own in zip(nodes, kind.settings(nodes), strict=True):
-            self._prepare(node, {**own, **settings}, count)
-        self.start()
-
-    def _prepare(self, node: servers.Node, settings: Settings, count: int) -> None:
-        node.folder.mkdir()
+    def _prepare(self, broker: ClusterBroker) -> None:
+        broker.directory.mkdir()
         if self._volumes:
-            self._mount(node.folder / "data", self._volumes)
-        self._settings[node.id] = settings
-        servers.write_config(node, settings)
-        self._kind.format(node)
-        process_class = servers.NodeProcess if isinstance(self._kind, BraidBuild) else KafkaProcess
-        broker = self.brokers[node.id] = process_class(self._kind, node, preexec_fn=die_with_parent)
+            self._mount(broker.directory / "data", self._volumes)
+        self._settings[broker.id] = broker.settings
         broker.environment.update(self._environment)
-        broker.START_SECONDS *= count  # they share the cores
-        if isinstance(self._kind, BraidBuild):
-            broker.POLL_SECONDS = 0.001  # its start takes milliseconds, and is measured
+        broker.START_SECONDS *= len(self.brokers)  # they share the cores
+        broker.POLL_SECONDS = 0.001 if isinstance(broker.product, Braid) else 0.2  # Braid's start takes milliseconds, and is measured
 
     def _mount(self, data: pathlib.Path, volumes: Volumes) -> None:
         root = data.with_name("volume") if volumes.has_room_for_others else data
         try:
-            self.volumes.append(self._mounts.enter_context(mounted(root, volumes.model, volumes.gib)))
+            self.volumes.append(self._cluster.cleanup.enter_context(mounted(root, volumes.model, volumes.gib)))
         except VolumeError as error:
             raise Failed(str(error)) from error
         if root != data:
@@ -124,36 +86,32 @@ class Deployment:
 
     def add_broker(self) -> int:
         """Starts one more broker of a cluster, and returns its id."""
-        count = len(self.brokers) + 1
-        node = servers.Node(count, reserve_port(), self.folder / f"node-{count}")
-        self._prepare(node, {**self._settings[1], **self._kind.settings_to_join(node)}, count)
+        broker = self._cluster.add_broker(start=False)
+        self._prepare(broker)
         self.start()
-        return node.id
+        return broker.id
 
     def start(self, changes: Settings | None = None) -> None:
         """Starts the brokers that are not running, with their first settings and these changes."""
-        stopped = [broker for broker in self.brokers.values() if not broker.running]
-        for broker in stopped:
-            servers.write_config(broker.node, {**self._settings[broker.node.id], **(changes or {})})
-            broker.start(wait=False)
-        for broker in stopped:
-            servers.wait_until_ready(broker)
+        for broker in self.brokers.values():
+            broker.settings = {**self._settings[broker.id], **(changes or {})}
+        self._cluster.start_brokers()
 
     @property
-    def broker(self) -> servers.NodeProcess:
+    def broker(self) -> ClusterBroker:
         return self.brokers[1]
 
     @property
     def port(self) -> int:
-        return self.broker.node.port
+        return self.broker.port
 
     @property
     def address(self) -> str:
-        return ",".join(f"{HOST}:{broker.port}" for broker in self.brokers.values())
+        return self._cluster.bootstrap
 
     @property
     def data(self) -> pathlib.Path:
-        return self.broker.node.folder / "data"
+        return self.broker.directory / "data"
 
     @property
     def pids(self) -> list[int]:
@@ -184,7 +142,7 @@ class Deployment:
 
     def device_reads(self) -> tuple[int, int] | None:
         """The read operations and bytes of the block devices below the data directories. None on a file system that shows no device."""
-        devices = {(broker.node.folder / "data").stat().st_dev for broker in self.brokers.values()}
+        devices = {(broker.directory / "data").stat().st_dev for broker in self.brokers.values()}
         files = [pathlib.Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat") for device in devices]
         if not all(file.exists() for file in files):
             return None
@@ -214,14 +172,10 @@ class Deployment:
 
     def is_deleting(self) -> bool:
         """Whether Kafka still has the directories of a deleted topic."""
-        return any(self.folder.glob("node-*/data/*-delete"))
+        return any(self.folder.glob("broker-*/data/*-delete"))
 
     def close(self) -> None:
-        for server in (*self.brokers.values(), *self.services):
-            server.kill()
-        self._mounts.close()
-        if self.folder.exists():
-            shutil.rmtree(self.folder)
+        self._cluster.close()
 
     def __enter__(self) -> Self:
         return self

@@ -15,6 +15,7 @@ from bench.deployment import BraidBuild, Deployment, Settings, Volumes
 from bench.processes import MIB, Failed, output_of
 from bench.results import Results, number_text, progress
 from harness.broker import PROGRAM
+from harness.products import Product
 from harness.secure_broker import TLS
 from harness.server_process import HOST, reserve_port, wait_until
 
@@ -41,9 +42,9 @@ class Lab:
         self.kafka_tls_port = reserve_port()
         self._kafka: Deployment | None = None
 
-    def deploy(self, kind: object, settings: Settings, count: int = 1, environment: Mapping[str, str] | None = None,
+    def deploy(self, product: Product, settings: Settings, count: int = 1, environment: Mapping[str, str] | None = None,
                volumes: Volumes | None = None) -> Deployment:
-        self.deployments.append(Deployment(kind, self.folder, settings, count, environment, volumes))
+        self.deployments.append(Deployment(product, self.folder, settings, count, environment, volumes))
         return self.deployments[-1]
 
     def kafka(self) -> Deployment:

@@ -1,6 +1,7 @@
 """What the runner shares with `braid compare`, through the program bench_lab: Kafka's launch, settings and warm-up, the network namespace, the probe,
 and the decisions about rounds. None of these is implemented in Python."""
 
+import contextlib
 import os
 import pathlib
 import subprocess
@@ -8,8 +9,10 @@ import sys
 from collections.abc import Sequence
 
 from bench.processes import WAIT_SECONDS, Failed, build_file, die_with_parent
-from harness import kafka, servers
-from harness.server_process import HOST, reserve_port
+from harness import kafka
+from harness.cluster import ClusterBroker
+from harness.cluster_admin import Admin
+from harness.products import Kafka, Settings
 
 # bench_lab sets these when it runs the runner again.
 LOOPBACK, LOAD = "BRAID_BENCH_LOOPBACK", "BRAID_BENCH_LOAD"
@@ -59,32 +62,35 @@ def warm_up(address: str, command_config: str, replicas: int, seconds: float) ->
     return state == "steady", list(map(float, rates))
 
 
-class TunedKafka:
-    """A kind of server for one Deployment. Its commands run in the node's folder."""
+class TunedKafka(Kafka):
+    """The product of one Deployment. Its commands run in the broker's folder."""
 
     def __init__(self) -> None:
+        super().__init__()
         self._plans: dict[int, list[list[str]]] = {}
 
-    def _words(self, node: servers.Node, kind: str) -> list[str]:
-        return [text for key, text in self._plans[node.id] if key == kind]
+    def _words(self, broker: ClusterBroker, kind: str) -> list[str]:
+        return [text for key, text in self._plans[broker.id] if key == kind]
 
-    def settings(self, nodes: list[servers.Node]) -> list[dict[str, str]]:
-        ports = [port for node in nodes for port in (node.port, reserve_port())]
-        for index, node in enumerate(nodes):
-            self._plans[node.id] = [line.split(" ", 1) for line in ask("kafka", kafka.home(), index, *ports).splitlines()]
-        return [dict(setting.split("=", 1) for setting in self._words(node, "setting")) for node in nodes]
+    def _command(self, broker: ClusterBroker, kind: str) -> list[str]:
+        return ["env", f"--chdir={broker.write_config().parent}", *self._words(broker, kind)]
 
-    def settings_to_join(self, node: servers.Node) -> dict[str, str]:
-        """Where an added broker differs from the first one. It does not join the controller quorum."""
-        self._plans[node.id] = self._plans[1]
-        listener = f"PLAINTEXT://{HOST}:{node.port}"
-        return {"process.roles": "broker", "node.id": str(node.id), "listeners": listener, "advertised.listeners": listener}
+    def quorum_settings(self, broker: ClusterBroker, voters: Sequence[ClusterBroker]) -> Settings:
+        """An added broker has the plan of the first one, but its own id, role and listeners."""
+        index = voters.index(broker) if broker in voters else 0
+        ports = [port for voter in voters for port in (voter.port, voter.controller_port)]
+        self._plans[broker.id] = [line.split(" ", 1) for line in ask("kafka", kafka.home(), index, *ports).splitlines()]
+        planned = dict(setting.split("=", 1) for setting in self._words(broker, "setting"))
+        return planned if broker in voters else {**planned, **super().quorum_settings(broker, voters), "node.id": broker.id}
 
-    def format(self, node: servers.Node) -> None:
-        done = subprocess.run(self._words(node, "setup"), cwd=node.folder, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=WAIT_SECONDS,
-                              preexec_fn=die_with_parent, check=False)
-        if done.returncode != 0:
-            raise Failed(f"cannot format Kafka's directory: {(done.stdout + done.stderr)[-1500:]}")
+    def storage_tool(self, broker: ClusterBroker) -> list[str]:
+        return self._command(broker, "setup")
 
-    def command(self, node: servers.Node) -> list[str]:
-        return self._words(node, "start")
+    def command(self, broker: ClusterBroker) -> list[str]:
+        return self._command(broker, "start")
+
+    def is_started(self, broker: ClusterBroker) -> bool:
+        """It logs only errors, so it is asked."""
+        with contextlib.suppress(OSError, AssertionError):
+            return any(each["node_id"] == broker.id for each in Admin(broker.port).metadata()["brokers"])
+        return False

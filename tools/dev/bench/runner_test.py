@@ -20,7 +20,6 @@ from bench.__main__ import run_benchmark
 from bench.lab import Lab, Run
 from bench.processes import Child, Failed
 from bench.results import Label, Results, neighbour_ratio
-from harness import servers
 from harness.broker import PATIENCE_SECONDS, PROGRAM, eventually
 
 RUNNER = [sys.executable, "-B", "-m", "bench"]
@@ -51,6 +50,15 @@ BROKER_ROWS = [
     ("commits, 200/s, sync", "10 groups", "ms p99", "<= 20", False, {*REQUEST_COSTS, "ms p50", "CPU us of the generator"}),
     ("log of commits / alive", "10 groups", "times", "<= 2", False, {"KiB of batches", "KiB alive"}),
 ]
+
+
+def birth(pid):
+    """When the process began, in clock ticks since boot: a process id alone may be another's by now. None if it has ended."""
+    try:
+        fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    except (FileNotFoundError, ProcessLookupError):
+        return None
+    return None if fields[0] == "Z" else fields[19]
 
 
 def block(command, text=OLD):
@@ -193,7 +201,7 @@ class CommandLine(RunnerCase):
 
         def broker_and_generator():
             pids = [int(name) for name in os.listdir("/proc") if name.isdigit() and is_started_braid(pathlib.Path("/proc", name))]
-            return len(pids) == 2 and {pid: servers.birth(pid) for pid in pids}
+            return len(pids) == 2 and {pid: birth(pid) for pid in pids}
 
         def is_started_braid(process):
             with contextlib.suppress(OSError):
@@ -202,7 +210,7 @@ class CommandLine(RunnerCase):
 
         children = eventually(broker_and_generator, "the runner's children")
         runner.send_signal(number)
-        eventually(lambda: all(servers.birth(pid) != born for pid, born in children.items()), "the children to end")
+        eventually(lambda: all(birth(pid) != born for pid, born in children.items()), "the children to end")
         return runner.wait(PATIENCE_SECONDS)
 
     def test_dev_accepts_and_describes_every_benchmark(self):
