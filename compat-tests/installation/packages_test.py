@@ -24,6 +24,7 @@ UNPRIVILEGED = {"user": 65534, "group": 65534, "extra_groups": []} if os.geteuid
 FULL = bool(os.environ.get("BRAID_FULL"))
 INSTALLED = ["bin/braid", "share/man/man1/braid.1", "share/braid/server.properties", "lib/systemd/system/braid.service",
              "lib/sysusers.d/braid.conf", "share/braid/monitoring/alerts.yml", "share/braid/monitoring/dashboard.json",
+             "share/braid/braid_compat/__main__.py", "share/braid/braid_compat/reports/report.css",
              "share/bash-completion/completions/braid", "share/zsh/vendor-completions/_braid", "share/fish/vendor_completions.d/braid.fish"]
 
 
@@ -90,8 +91,9 @@ class Packages(unittest.TestCase):
     def expect_installed(self, prefix):
         self.assertEqual([name for name in INSTALLED if not (prefix / name).is_file()], [])
         self.expect_round_trip(prefix / "bin/braid", "serve", prefix / "share/braid/server.properties")
-        summary = output(prefix / "bin/braid", "compat", "--only", "members cooperate", "--out", self.work / "compat", env=self.environment)
-        self.assertIn("in 1 of the 1 scenarios", summary)
+        summary = output(prefix / "bin/braid", "compat", "--only", "members cooperate", "--only", "every codec*", "--out", self.work / "compat",
+                         env=self.environment)
+        self.assertRegex(summary, r"1 of its \d+ scenarios passed.* in 1 of the 1 scenarios")
 
     def test_the_deb_serves_and_declares_its_libraries_and_configuration(self):
         self.expect_installed(self.root / "usr")

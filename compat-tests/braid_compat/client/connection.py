@@ -45,7 +45,7 @@ def _connected(address: Address, security: Security, timeout: float) -> socket.s
         plain = socket.create_connection(address, timeout)
         plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     except (OSError, OverflowError, ValueError) as error:
-        cause = "its name cannot be resolved" if isinstance(error, socket.gaierror) else getattr(error, "strerror", None) or error
+        cause = "its name cannot be resolved" if isinstance(error, (socket.gaierror, UnicodeError)) else getattr(error, "strerror", None) or error
         raise Unreachable(f"cannot connect to {address_text(address)}: {cause}") from None
     try:
         return security.tls.wrap_socket(plain, server_hostname=address[0]) if security.tls else plain
