@@ -17,6 +17,7 @@ Partition = tuple[str, int]
 Entry = TypeVar("Entry")
 EARLIEST, LATEST = -2, -1
 PARTITION_BYTES, FETCH_BYTES, FETCH_WAIT_MS = 1 << 20, 50 << 20, 500  # the defaults of Kafka's consumer
+FETCHES_MAX = 10_000  # for one read; no scenario writes that many batches
 _numbers = itertools.count()
 
 
@@ -62,12 +63,18 @@ def at_offsets(records: Sequence[Record], first: int) -> list[Record]:
 def list_offsets(context: Context, timestamps: Mapping[Partition, int], committed: bool = False, leader_epoch: int = -1) -> dict[Partition, Fields]:
     topics = [{"name": name, "partitions": [{"partition_index": index, "timestamp": time, "current_leader_epoch": leader_epoch} for index, time in own]}
               for name, own in by_topic(timestamps).items()]
-    return partitions_of("list_offsets", context.ok("list_offsets", replica_id=-1, isolation_level=int(committed), topics=topics, timeout_ms=context.timeout_ms))
+    response = context.ok("list_offsets", replica_id=-1, isolation_level=int(committed), topics=topics, timeout_ms=context.timeout_ms)
+    return partitions_of("list_offsets", response)
 
 
 def list_offset(context: Context, partition: Partition, timestamp: int = LATEST, committed: bool = False) -> Fields:
     """The partition's entry in the response."""
     return list_offsets(context, {partition: timestamp}, committed)[partition]
+
+
+def expect_end(context: Context, partition: Partition, end: int) -> None:
+    """It waits, because acknowledged records may become readable a little later."""
+    context.eventually(lambda: context.expect("the latest offset", list_offset(context, partition)["offset"], end))
 
 
 def fetch_body(offsets: Mapping[Partition, int], committed: bool = False, partition_bytes: int = PARTITION_BYTES, leader_epoch: int = -1,
@@ -99,21 +106,32 @@ def consumed(fetched: Fields, position: int, committed: bool = False) -> tuple[l
 def read(context: Context, partition: Partition, first: int = 0, end: int | None = None, committed: bool = False, **fetch: int) -> list[Record]:
     """What a consumer gets from `first` until its position has reached `end`, and the end that the responses report.
     Give `end` where acknowledged records may not be readable yet. `fetch` has further arguments of fetch_body()."""
-    records: list[Record] = []
-    position = first
+    return read_each(context, {partition: (first, end or 0)}, committed, **fetch)[partition]
+
+
+def read_each(context: Context, spans: Mapping[Partition, tuple[int, int]], committed: bool = False, **fetch: int) -> dict[Partition, list[Record]]:
+    """As read() for the first offset and the end of each partition. A request names all partitions that are not finished."""
+    records: dict[Partition, list[Record]] = {partition: [] for partition in spans}
+    positions = {partition: first for partition, (first, _) in spans.items()}
+    goals = {partition: end for partition, (_, end) in spans.items()}
+    request_count = 0
     for _ in polls(context.cluster.timeout):
-        while True:
-            wait = {} if position < (end or 0) else {"max_wait_ms": 0}
-            fetched = partitions_of("fetch", context.ok("fetch", **fetch_body({partition: position}, committed, **(wait | fetch))))[partition]
-            before = position
-            new, position = consumed(fetched, position, committed)
-            records += new
-            goal = max(end or 0, fetched["last_stable_offset" if committed else "high_watermark"])
-            if position >= goal:
+        before = None
+        while positions != before and request_count < FETCHES_MAX:
+            before, request_count = dict(positions), request_count + 1
+            wait = {} if any(position < goals[partition] for partition, position in positions.items()) else {"max_wait_ms": 0}
+            response = partitions_of("fetch", context.ok("fetch", **fetch_body(positions, committed, **(wait | fetch))))
+            context.expect("partitions", set(response), set(positions))
+            for partition, fetched in response.items():
+                new, positions[partition] = consumed(fetched, positions[partition], committed)
+                records[partition] += new
+                goals[partition] = max(spans[partition][1], fetched["last_stable_offset" if committed else "high_watermark"])
+                if positions[partition] >= goals[partition]:
+                    del positions[partition]
+            if not positions:
                 return records
-            if position == before:
-                break
-    raise Failure("the consumer's position", position, goal)
+    partition = min(positions)
+    raise Failure("the consumer's position", positions[partition], goals[partition])
 
 
 def expect_records(context: Context, actual: Sequence[Record], expected: Sequence[Record]) -> None:
@@ -126,4 +144,11 @@ def expect_records(context: Context, actual: Sequence[Record], expected: Sequenc
 
 def expect_log(context: Context, partition: Partition, written: Sequence[Record], committed: bool = False, **fetch: int) -> None:
     """A consumer that begins at the first of these records must get them all, and no other."""
-    expect_records(context, read(context, partition, written[0].offset, written[-1].offset + 1, committed, **fetch), written)
+    expect_logs(context, {partition: written}, committed, **fetch)
+
+
+def expect_logs(context: Context, written: Mapping[Partition, Sequence[Record]], committed: bool = False, **fetch: int) -> None:
+    """As expect_log(), with the partitions in the same requests."""
+    spans = {partition: (own[0].offset, own[-1].offset + 1) for partition, own in written.items()}
+    for partition, records in read_each(context, spans, committed, **fetch).items():
+        expect_records(context, records, written[partition])

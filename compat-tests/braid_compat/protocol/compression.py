@@ -1,6 +1,7 @@
 """Kafka's codecs without third-party modules.
 
-Snappy, LZ4 and zstd are written as valid streams of uncompressed blocks. Any stream can be read, because a broker may compress a batch again."""
+Snappy, LZ4 and zstd are written as valid streams that compress only blocks of one repeated byte.
+Any stream can be read, because a broker may compress a batch again."""
 
 from __future__ import annotations
 
@@ -24,6 +25,8 @@ LZ4_MAGIC, ZSTD_MAGIC = struct.pack("<I", 0x184D2204), struct.pack("<I", 0xFD2FB
 LZ4_DESCRIPTOR = b"\x60\x40\x82"  # independent blocks of up to 64 KiB, and the checksum of these two bytes
 ZSTD_DESCRIPTOR = b"\x00\x38"  # no content size, and a window of 128 KiB
 LZ4_UNCOMPRESSED = 1 << 31
+ZSTD_RAW, ZSTD_RUN = range(2)  # types of blocks
+ZSTD_END = b"\1\0\0"  # an empty block that is marked as the last
 
 
 class MissingLibrary(Exception):
@@ -34,8 +37,32 @@ def _blocks(data: bytes) -> Iterator[bytes]:
     return (data[at:at + BLOCK_BYTES] for at in range(0, len(data), BLOCK_BYTES))
 
 
+def _is_run(block: bytes) -> bool:
+    return block == block[:1] * BLOCK_BYTES
+
+
+def _snappy_block(block: bytes) -> bytes:
+    """A run is a literal of 64 bytes, and copies of the same length."""
+    literal = block[:64] if _is_run(block) else block
+    return struct.pack("<BH", 61 << 2, len(literal) - 1) + literal + struct.pack("<BH", 63 << 2 | 2, 1) * ((len(block) - len(literal)) // 64)
+
+
 def _snappy(data: bytes) -> bytes:
-    return write_varint(len(data)) + b"".join(struct.pack("<BH", 61 << 2, len(block) - 1) + block for block in _blocks(data))
+    return write_varint(len(data)) + b"".join(map(_snappy_block, _blocks(data)))
+
+
+def _lz4_block(block: bytes) -> bytes:
+    """A run is one literal, a match, and the 12 literals that keep a match away from the end of a block."""
+    if not _is_run(block):
+        return struct.pack("<I", len(block) | LZ4_UNCOMPRESSED) + block
+    full, rest = divmod(len(block) - 13 - 19, 255)  # the token stands for the first 19 bytes of the match
+    sequences = b"\x1f" + block[:1] + b"\1\0" + b"\xff" * full + bytes([rest, 12 << 4]) + block[:12]
+    return struct.pack("<I", len(sequences)) + sequences
+
+
+def _zstd_block(block: bytes) -> bytes:
+    kind, content = (ZSTD_RUN, block[:1]) if _is_run(block) else (ZSTD_RAW, block)
+    return (len(block) << 3 | kind << 1).to_bytes(3, "little") + content
 
 
 def compress(codec: str, data: bytes) -> bytes:
@@ -46,9 +73,9 @@ def compress(codec: str, data: bytes) -> bytes:
     if codec == "framed snappy":
         return SNAPPY_FRAME + b"".join(struct.pack(">i", len(block)) + block for block in map(_snappy, _blocks(data)))
     if codec == "lz4":
-        return LZ4_MAGIC + LZ4_DESCRIPTOR + b"".join(struct.pack("<I", len(block) | LZ4_UNCOMPRESSED) + block for block in _blocks(data)) + bytes(4)
+        return LZ4_MAGIC + LZ4_DESCRIPTOR + b"".join(map(_lz4_block, _blocks(data))) + bytes(4)
     if codec == "zstd":
-        return ZSTD_MAGIC + ZSTD_DESCRIPTOR + b"".join((len(block) << 3).to_bytes(3, "little") + block for block in _blocks(data)) + b"\1\0\0"
+        return ZSTD_MAGIC + ZSTD_DESCRIPTOR + b"".join(map(_zstd_block, _blocks(data))) + ZSTD_END
     return data
 
 
@@ -62,6 +89,14 @@ def _repeat(out: bytearray, distance: int, length: int) -> None:
         raise ValueError("a match is out of range")
     pattern = out[len(out) - distance:len(out) - distance + length]
     out += (pattern * (length // len(pattern) + 1))[:length]
+
+
+def _read_gzip(data: bytes) -> bytes:
+    stream = zlib.decompressobj(wbits=31)
+    out = stream.decompress(data, BATCH_BYTES_MAX)
+    if not stream.eof:
+        raise ValueError("a gzip stream does not end")
+    return out
 
 
 def _read_snappy(data: bytes) -> bytes:
@@ -127,12 +162,21 @@ def _libzstd() -> ctypes.CDLL:
         raise MissingLibrary("the broker has compressed a batch with zstd, and this machine has no libzstd to read it") from None
 
 
+def _read_own_zstd(data: bytes) -> bytes | None:
+    """None for a stream that compress() would not write."""
+    source, out = io.BytesIO(data), bytearray()
+    if source.read(len(ZSTD_MAGIC + ZSTD_DESCRIPTOR)) != ZSTD_MAGIC + ZSTD_DESCRIPTOR:
+        return None
+    while source.tell() < len(data) - len(ZSTD_END) and len(out) <= BATCH_BYTES_MAX:
+        size, flags = divmod(_little_endian(source, 3), 8)
+        if flags not in (ZSTD_RAW << 1, ZSTD_RUN << 1):
+            return None
+        out += read_exactly(source, 1) * size if flags else read_exactly(source, size)
+    return bytes(out) if source.read() == ZSTD_END else None
+
+
 def _read_zstd(data: bytes) -> bytes:
-    """Only a stream that compress() has not written needs the system's library."""
-    header = len(ZSTD_MAGIC + ZSTD_DESCRIPTOR)
-    blocks = data[header:-3]
-    plain = b"".join(blocks[at + 3:at + 3 + BLOCK_BYTES] for at in range(0, len(blocks), 3 + BLOCK_BYTES))
-    if compress("zstd", plain) == data:
+    if (plain := _read_own_zstd(data)) is not None:
         return plain
     decompress_frames, out = _libzstd().ZSTD_decompress, ctypes.create_string_buffer(BATCH_BYTES_MAX)
     decompress_frames.restype = ctypes.c_size_t
@@ -147,7 +191,7 @@ def decompress(number: int, data: bytes) -> bytes:
     if number == CODECS["none"]:
         return data
     if number == CODECS["gzip"]:
-        return zlib.decompressobj(wbits=31).decompress(data, BATCH_BYTES_MAX)
+        return _read_gzip(data)
     if number == CODECS["snappy"]:
         return _read_framed_snappy(data) if data[:8] == SNAPPY_FRAME[:8] else _read_snappy(data)
     if number == CODECS["lz4"]:

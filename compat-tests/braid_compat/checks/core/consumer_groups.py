@@ -1,0 +1,297 @@
+"""Groups of the classic protocol."""
+
+from __future__ import annotations
+
+import time
+
+from braid_compat.checks.context import Context, errors_in
+from braid_compat.checks.core.samples import noise
+from braid_compat.checks.groups import REBALANCING, Group, Member, settle
+from braid_compat.checks.offsets import NO_OFFSET, commit, commit_body, expect_accepted, expect_committed
+from braid_compat.checks.scenario import Feature
+from braid_compat.checks.topics import create_topic
+from braid_compat.protocol.codec import Fields
+from braid_compat.results import CORE
+
+GROUPS = Feature("consumer groups", CORE)
+MEMBER_APIS = ("find_coordinator", "join_group", "sync_group", "heartbeat", "leave_group", "offset_commit")
+STATIC_VERSIONS = {"join_group": 5, "sync_group": 3, "heartbeat": 3, "leave_group": 3, "offset_commit": 7}
+STALE = ("ILLEGAL_GENERATION", "UNKNOWN_MEMBER_ID", REBALANCING)  # after each of these, a client joins again
+SHORT_SESSION_MS = 6000  # the lowest that Kafka allows by default
+HEARTBEAT_SECONDS = 0.1
+
+
+def settled_group(context: Context, member_count: int, topic: str | None = None) -> Group:
+    group = Group(context, topic or create_topic(context, 3))
+    for _ in range(member_count):
+        group.add()
+    settle(group)
+    return group
+
+
+def expect_rebalance(*groups: Group) -> None:
+    """Settles groups in which something has changed."""
+    before = [group.plan["generation_id"] for group in groups]
+    settle(*groups)
+    for group, old in zip(groups, before):
+        group.context.require(group.plan["generation_id"] > old, "generation_id", group.plan["generation_id"], f"more than {old}")
+
+
+def stay(context: Context, members: list[Member], seconds: float) -> None:
+    deadline = time.monotonic() + seconds
+    while time.monotonic() < deadline:
+        for member in members:
+            context.expect("errors", errors_in(member.heartbeat()), [])
+        context.pause(HEARTBEAT_SECONDS)
+
+
+def follower_of(group: Group) -> Member:
+    return next(each for each in group.members if not each.is_leader)
+
+
+@GROUPS.scenario("all brokers name the same coordinator", "Consumers cannot find their group, or its members end up on different brokers.")
+def coordinator(context: Context) -> None:
+    names = [context.name("group") for _ in range(3)]
+
+    def agree() -> None:
+        found: dict[str, int] = {}
+        for node in context.cluster.brokers:
+            for _ in context.every_version("find_coordinator"):
+                for keys in [names] if context.client.version_of("find_coordinator") >= 4 else [[name] for name in names]:
+                    response = context.ok("find_coordinator", node=node, key=keys[0], coordinator_keys=keys)
+                    results = {each.get("key", keys[0]): each for each in response.get("coordinators", [response])}
+                    context.expect("keys", sorted(results), sorted(keys))
+                    for key, each in results.items():
+                        context.require(each["node_id"] in context.cluster.brokers, "node_id", each["node_id"], "one of the brokers")
+                        context.expect("address", (each["host"], each["port"]), context.cluster.address(each["node_id"]))
+                        context.expect("node_id", each["node_id"], found.setdefault(key, each["node_id"]))
+
+    context.eventually(agree)
+
+
+@GROUPS.scenario("members join, commit and leave in every version", "Consumers of some client versions get no partitions, or the wrong ones.")
+def life_cycle(context: Context) -> None:
+    partition = create_topic(context, 3), 0
+    groups = [Group(context, partition[0]) for _ in context.every_version(*MEMBER_APIS)]
+    firsts = [group.add() for group in groups]
+    settle(*groups)
+    for group, first in zip(groups, firsts):
+        first.commit({partition: 1})
+        expect_committed(context, group.id, {partition: 1})
+    seconds = [group.add() for group in groups]
+    expect_rebalance(*groups)
+    for group, first, second in zip(groups, firsts, seconds):
+        expect_committed(context, group.id, {partition: 1})
+        second.commit({partition: 2})
+        first.leave()
+        context.expect_error(first.heartbeat(), "UNKNOWN_MEMBER_ID")
+    expect_rebalance(*groups)
+    for group, second in zip(groups, seconds):
+        second.leave()
+        expect_committed(context, group.id, {partition: 2})
+
+
+@GROUPS.scenario("a group grows, shrinks and starts again", "Partitions are unassigned or assigned twice after scaling, or a restart loses the position.")
+def scaling(context: Context) -> None:
+    group = settled_group(context, 3, create_topic(context, 4))
+    offsets = {(group.topic, index): 10 + index for index in range(3)}
+    for member, (partition, offset) in zip(group.members, offsets.items()):
+        member.commit({partition: offset})
+    for _ in range(9):
+        group.add()
+    expect_rebalance(group)
+    follower_of(group).leave()
+    expect_rebalance(group)
+    next(each for each in group.members if each.is_leader).leave()
+    group.add()
+    expect_rebalance(group)
+    for member in list(group.members):
+        member.leave()
+    expect_committed(context, group.id, offsets)
+    commit(context, group.id, {(group.topic, 0): 0})  # as a tool resets the offsets of a stopped application
+    group.add()
+    settle(group)
+    expect_committed(context, group.id, {**offsets, (group.topic, 0): 0}, connection="restart")
+
+
+@GROUPS.scenario("a member that was replaced cannot commit", "A consumer that has lost its partitions overwrites the offsets of their new owner.")
+def fencing(context: Context) -> None:
+    group = settled_group(context, 2)
+    partition, (current, gone), old = (group.topic, 0), group.members, group.plan["generation_id"]
+    gone.leave()
+    expect_rebalance(group)
+    for offset, _ in enumerate(context.every_version("offset_commit", "heartbeat", "sync_group"), 1):
+        current.commit({partition: offset})
+        context.expect_error(current.try_commit({partition: 100}, old), *STALE)
+        context.expect_error(gone.try_commit({partition: 101}), *STALE)
+        context.expect_error(context.call("offset_commit", **commit_body(group.id, {partition: 102})), *STALE)
+        context.expect_error(current.heartbeat(old), *STALE)
+        context.expect_error(gone.heartbeat(), *STALE)
+        context.expect_error(gone.call("sync_group", generation_id=old, member_id=gone.id, protocol_type="consumer", protocol_name=gone.protocol), *STALE)
+        expect_committed(context, group.id, {partition: offset})
+    stay(context, [current], HEARTBEAT_SECONDS)
+
+
+@GROUPS.scenario("a rebalance waits for a busy member and its commit", "Each rebalance assigns partitions twice, or makes consumers repeat records.")
+def slow_member(context: Context) -> None:
+    group = settled_group(context, 1)
+    busy, new, offsets = group.members[0], group.add(), {(group.topic, 0): 5}
+
+    def is_told() -> None:
+        new.step()
+        context.expect_error(busy.heartbeat(), REBALANCING)
+
+    context.eventually(is_told)
+    for _ in range(20):
+        context.pause(HEARTBEAT_SECONDS)
+        is_told()
+    expect_accepted(context, busy.try_commit(offsets), offsets)
+    expect_rebalance(group)
+    expect_committed(context, group.id, offsets)
+
+
+@GROUPS.scenario("a crashed member is removed after its session timeout", "The partitions of a crashed consumer are never reassigned.")
+def expiry(context: Context) -> None:
+    group = Group(context, create_topic(context, 2))
+    survivor, crashed = group.add(), group.add(session_ms=SHORT_SESSION_MS)
+    settle(group)
+    group.members.remove(crashed)
+    stay(context, [survivor], 1)
+    expect_rebalance(group)
+    context.expect_error(crashed.heartbeat(), *STALE)
+
+
+@GROUPS.scenario("heartbeats keep a member beyond its session timeout", "Healthy consumers are thrown out, or their group rebalances again and again.")
+def heartbeats(context: Context) -> None:
+    topic = create_topic(context, 2)
+    groups = [Group(context, topic) for _ in context.every_version("heartbeat")]
+    members = [group.add(session_ms=10_000) for group in groups]
+    settle(*groups)
+    context.client.close()  # membership does not depend on a connection
+    stay(context, members, members[0].session_ms / 1000 + 1)
+    for member in members:
+        member.commit({(topic, 0): 1})
+
+
+@GROUPS.scenario("a member can ask for a rebalance", "New subscriptions and partitions are never assigned, and cooperative rebalancing does not finish.")
+def rejoining(context: Context) -> None:
+    group = settled_group(context, 2)
+    for user_data in (b"", noise(200_000), b"owned partitions"):
+        follower = follower_of(group)
+        follower.user_data = user_data
+        follower.join()
+        expect_rebalance(group)
+    next(each for each in group.members if each.is_leader).join()  # as when it notices new partitions
+    expect_rebalance(group)
+
+
+@GROUPS.scenario("the group uses an assignor that all members have", "A rolling change of partition.assignment.strategy stops the group.")
+def protocols(context: Context) -> None:
+    topic = create_topic(context, 2)
+    consumers, workers = Group(context, topic), Group(context, topic, "connect")
+
+    def expect_protocol(expected: str) -> None:
+        settle(consumers, workers)
+        context.expect("protocol_name", consumers.plan["protocol_name"], expected)
+
+    consumers.add(("sticky", "range"))
+    workers.add(("sessioned", "default"))
+    workers.add(("sessioned", "default"))
+    expect_protocol("sticky")
+    old = consumers.add(("range",))
+    expect_protocol("range")
+    stranger = Member(consumers, ("roundrobin",), None, old.session_ms)
+    response = stranger.call("join_group", **stranger.join_body())
+    if errors_in(response) == ["MEMBER_ID_REQUIRED"]:
+        context.member_ids.add(response["member_id"])
+        response = stranger.call("join_group", **{**stranger.join_body(), "member_id": response["member_id"]})
+    context.expect_error(response, "INCONSISTENT_GROUP_PROTOCOL")
+    old.leave()
+    expect_protocol("sticky")
+
+
+@GROUPS.scenario("a static member restarts without a rebalance", "Consumers with group.instance.id cause rebalances, or two of them share an identity.")
+def static_members(context: Context) -> None:
+    for api, lowest in STATIC_VERSIONS.items():
+        context.require_version(api, lowest)
+    partition = create_topic(context, 2), 0
+    groups = [Group(context, partition[0]) for _ in context.every_version(*STATIC_VERSIONS, lowest=STATIC_VERSIONS)]
+    for group in groups:
+        group.add(instance_id="first")
+        group.add(instance_id="second")
+    settle(*groups)
+    for group in groups:
+        generation = group.plan["generation_id"]
+        for old in list(group.members):
+            group.members.remove(old)
+            new = group.add(instance_id=old.instance_id)
+            settle(group)
+            context.expect("generation_id", new.generation, generation)
+            new.commit({partition: 1})
+            context.expect_error(old.heartbeat(), "FENCED_INSTANCE_ID")
+            context.expect_error(old.try_commit({partition: 2}), "FENCED_INSTANCE_ID")
+        expect_committed(context, group.id, {partition: 1})
+        removed = group.members.pop()  # as an admin client does it, which knows no member id
+        context.expect("errors", errors_in(removed.call("leave_group", members=[{"member_id": "", "group_instance_id": removed.instance_id}])), [])
+    expect_rebalance(*groups)
+
+
+@GROUPS.scenario("a group is described with its members", "Monitoring and kafka-consumer-groups.sh show wrong members or assignments.",
+                 optional_apis=("describe_groups",))
+def description(context: Context) -> None:
+    def described() -> Fields:
+        own: Fields
+        own, = context.ok("describe_groups", groups=[group.id])["groups"]
+        return own
+
+    group = settled_group(context, 2)
+    for _ in context.every_version("describe_groups"):
+        own = described()
+        context.expect("the group", [own[field] for field in ("group_id", "group_state", "protocol_type", "protocol_data")],
+                       [group.id, "Stable", "consumer", "range"])
+        context.expect("members", sorted((each["member_id"], each["member_metadata"], each["member_assignment"]) for each in own["members"]),
+                       sorted((each.id, each.metadata("range"), each.assignment) for each in group.members))
+    group.members[0].commit({(group.topic, 0): 1})
+    for member in list(group.members):
+        member.leave()
+    context.eventually(lambda: context.expect("state and members", ((own := described())["group_state"], own["members"]), ("Empty", [])))
+
+
+@GROUPS.scenario("active and stopped groups are listed", "Monitoring and tools miss groups.", optional_apis=("list_groups",))
+def listing(context: Context) -> None:
+    active = settled_group(context, 1)
+    stopped = Group(context, active.topic)
+    commit(context, stopped.id, {(active.topic, 0): 1})
+
+    def expect_listed(expected: dict[str, str], **filters: list[str]) -> None:
+        stay(context, active.members, 0.001)
+        own = [each for each in context.ok("list_groups", node=None, connection=None, **filters)["groups"] if each["group_id"].startswith(context.prefix)]
+        context.expect("groups", sorted(each["group_id"] for each in own), sorted(expected))
+        for each in own:
+            context.expect("group_state", each.get("group_state", expected[each["group_id"]]), expected[each["group_id"]])
+            context.require(each["protocol_type"] in ("consumer", "consumer" if each["group_id"] == active.id else ""), "protocol_type",
+                            each["protocol_type"], "consumer")
+
+    for _ in context.every_version("list_groups"):
+        context.eventually(lambda: expect_listed({active.id: "Stable", stopped.id: "Empty"}))
+        if context.client.version_of("list_groups") >= 4:
+            expect_listed({active.id: "Stable"}, states_filter=["Stable"])
+
+
+@GROUPS.scenario("only a stopped group can be deleted", "A running application loses its offsets, or a deleted group keeps them.",
+                 optional_apis=("delete_groups",))
+def deletion(context: Context) -> None:
+    active = settled_group(context, 1)
+    partition = active.topic, 0
+    active.members[0].commit({partition: 1})
+    for _ in context.every_version("delete_groups"):
+        stopped = Group(context, active.topic)
+        commit(context, stopped.id, {partition: 2})
+        results = context.call("delete_groups", groups_names=[active.id, stopped.id])["results"]
+        context.expect("results", {each["group_id"]: errors_in(each) for each in results}, {active.id: ["NON_EMPTY_GROUP"], stopped.id: []})
+        expect_committed(context, stopped.id, {partition: NO_OFFSET})
+        expect_committed(context, active.id, {partition: 1})
+        stay(context, active.members, 0.001)
+    active.members[0].leave()
+    context.eventually(lambda: context.ok("delete_groups", groups_names=[active.id]))
+    expect_committed(context, active.id, {partition: NO_OFFSET})
