@@ -20,3 +20,4 @@ SCRAM_ITERATIONS_MAX = 1_000_000  # Kafka allows 16,384; this many take a second
 FINDINGS_MAX = 20  # differing responses that the report shows for one scenario
 TEMPORARY_BROKER_SECONDS = 120.0  # to start or stop, on a slow disk
 SHOWN_BYTES_MAX, SHOWN_ITEMS_MAX = 64, 50  # of a value and of a list in a failure's report
+TABLE_BYTES_MAX = 16 << 20  # of a table of known differences

@@ -93,7 +93,7 @@ class Runner:
             notices.append(f"{left_out} requests were left out, because they are unsafe on a cluster in use or the broker lacks their version.")
         if self._cluster.hides_settings and self._recorded:
             notices.append("The broker's settings could not be read, so a difference may be caused by one that is not Kafka's default.")
-        return notices
+        return notices + self._known.notices()
 
     def _problem(self, results: list[Result], left: str) -> str:
         problems = {

@@ -10,15 +10,16 @@ from braid_compat.client.cluster_info import ClusterInfo
 from braid_compat.client.connection import NONE_YET
 from braid_compat.client.security import Security
 from braid_compat.limits import SOON_SECONDS
-from braid_compat.results import Result
+from braid_compat.results import NotRun, Result
 from braid_compat.strict import catalog, recordings
 from braid_compat.strict.batches import batches_of
 from braid_compat.strict.comparing import ExpectedDifferences, differences
+from braid_compat.strict.excuses import accepted_answers
 from braid_compat.strict.names import Names
 from braid_compat.strict.odd_batches import batch
 from braid_compat.strict.replay import Judge, Replay
 from braid_compat.strict.session import Session
-from braid_compat.strict.steps import SOON_EARLIER, call, records, text, together, topic_text
+from braid_compat.strict.steps import SOON_EARLIER, call, group_configured, made, records, text, together, topic_text
 from braid_compat.strict.symbols import Symbols
 from random_members import walk_of
 from random_steps import steps_of
@@ -44,15 +45,39 @@ class Differences(unittest.TestCase):
         self.expect("closed", {"a": 1}, ("", "closed", {"a": 1}))
         self.expect({"a": [1]}, {"a": [1]})
 
-    def test_that_are_listed_are_counted_and_those_that_are_not_seen_are_told(self):
-        with tempfile.TemporaryDirectory() as folder:
-            table = pathlib.Path(folder, "table.tsv")
-            table.write_text("scenario\tapi\tfield\tkafka\tbraid\treason\n*\tfetch\t/a/*\tnull\t*\tone\n*\tfetch\t/b\t1\t2\ttwo\n")
-            expected = ExpectedDifferences(table)
-            found = [("fetch", ("/a/1", None, 7)), ("fetch", ("/b", 1, 3)), ("produce", ("/b", 1, 2))]
-            self.assertEqual([expected.reason("s", *each) for each in found], ["one", "", ""])
-            self.assertEqual([line.reason for line in expected.unseen(many_random=True)], ["two"])
-            self.assertEqual(expected.unseen(many_random=False), [])
+
+class KnownDifferences(unittest.TestCase):
+    LINES = ('*\tfetch\t/a/*\tnull\t*\tone, with "quotes" and é', "*\tfetch\t/b\t\t *\ttwo")
+
+    def table(self, data):
+        path = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "known.tsv")
+        path.write_bytes(data if isinstance(data, bytes) else data.encode())
+        return ExpectedDifferences(path)
+
+    def test_are_read_as_editors_and_spreadsheets_save_them(self):
+        first, second = self.LINES
+        plain = f"{first}\n{second}\n"
+        files = {
+            "no heading": plain, "no last newline": plain.strip("\n"), "a heading": f"scenario\tapi\tfield\tkafka\tbroker\treason\n{plain}",
+            "another heading": f"# reviewed\nName\tRequest\n{plain}", "comments and blank lines": f"\n# a\n{first}\n \n\t\t\n  # b\n{second}\n",
+            "BOM and CRLF": f"\ufeff{first}\r\n{second}\r\n", "UTF-16": plain.encode("utf-16"), "Windows-1252": plain.encode("cp1252"),
+            "a spreadsheet": f'* \tfetch\t/a/*\tnull\t*\t"one, with ""quotes"" and é"\t\t\n{second}\t\t\n'}
+        for name, data in files.items():
+            with self.subTest(name):
+                table = self.table(data)
+                found = [("fetch", ("/a/1", None, 7)), ("fetch", ("/b", "", " x")), ("fetch", ("/b", "", "x")), ("produce", ("/a/1", None, 7))]
+                self.assertEqual([table.reason("s", *each) for each in found], ['one, with "quotes" and é', "two", "", ""])
+
+    def test_an_error_names_the_file_and_the_line(self):
+        for number, data in ((1, "s fetch /a 1 2 spaces\n"), (3, f"# a\n{self.LINES[0]}\nsome words\n"), (2, f"\n{self.LINES[0]}\tmore\n")):
+            with self.assertRaisesRegex(ValueError, f"known.tsv:{number}: a line needs six columns"):
+                self.table(data)
+
+    def test_a_line_is_reported_if_it_could_have_matched_or_never_can(self):
+        rows = ("topics grow\tmetadata\t/a", "topics grow\tmetadata\t/b", "topics are deleted\tmetadata\t/a", "topics gorw\t*\t/a", "*\tmetdata\t/a")
+        table = self.table("".join(f"{row}\t*\t*\twhy\n" for row in rows))
+        Judge(Result("topics grow", ""), ClusterInfo(Security(), 1, "p-"), table).add(1, call("metadata", 12).calls[0], {"a": 1}, {"a": 2}, [])
+        self.assertRegex(*table.notices(), "matched lines 2, 4, 5 of .*known.tsv")
 
 
 class Answers(unittest.TestCase):
@@ -62,10 +87,8 @@ class Answers(unittest.TestCase):
         self.assertEqual(first, second)
         self.assertNotEqual(first, told("metadata", {"topics": [{"name": "a", "topic_id": ID}, {"name": "b", "topic_id": THIRD}]}, {"topic_id": ID}))
 
-    def test_differ_if_one_has_an_id_or_a_message_and_the_other_none(self):
+    def test_differ_if_one_has_an_id_and_the_other_none(self):
         self.assertNotEqual(told("x", {"topic_id": ID}), told("x", {"topic_id": "AAAAAAAAAAAAAAAAAAAAAA"}))
-        self.assertNotEqual(told("x", {"error_message": "text"}), told("x", {"error_message": None}))
-        self.assertEqual(told("x", {"error_message": "text"}), told("x", {"error_message": "other"}))
 
     def test_of_a_fetch_may_group_the_partitions_in_any_way(self):
         def fetched(*groups):
@@ -128,12 +151,18 @@ class OtherClusters(unittest.TestCase):
                   "topics": [{"name": name} for name in ("t", "p-u", "__consumer_offsets")]}
         self.assertEqual(self.names.response("metadata", listed), {"brokers": [{"node_id": 1, "host": "(host)", "port": "(port)"}], "topics": [{"name": "u"}]})
 
-    def verdict(self, steps, kafka, broker):
+    def result(self, steps, kafka, broker, name="s"):
         """Of a cluster that responds to each step with the next of `broker`."""
         session = mock.Mock(messages=[], play=mock.Mock(side_effect=[[each] for each in broker]))
-        judge = Judge(Result("s", "f"), self.cluster, ExpectedDifferences())
-        Replay(judge, self.cluster, session).run(steps, [[each] for each in kafka])
-        return judge.result.verdict
+        judge = Judge(Result(name, "f"), self.cluster, ExpectedDifferences())
+        try:
+            Replay(judge, self.cluster, session).run(steps, [[each] for each in kafka])
+        except NotRun as reason:
+            judge.result.obstacle = str(reason)
+        return judge.result
+
+    def verdict(self, *arguments):
+        return self.result(*arguments).verdict
 
     def test_a_late_response_gets_the_same_symbols_as_a_prompt_one(self):
         step = together(*(call("join_group", 9, connection=name, answer=SOON_EARLIER) for name in "ab"))
@@ -150,13 +179,62 @@ class OtherClusters(unittest.TestCase):
         good, bad = {"error_code": 0}, {"error_code": 25}
         for versions, kafka, broker, expected in (
                 ([2], [good], [good], "same"), ([2], [good], [bad], "differs"), ([2], [{"error_code": -1}], [bad], "differs harmlessly"),
-                ([2], [{"error_code": -1}], [good], "differs"), ([2], [{"error_message": None}], [{"error_message": "(text)"}], "differs harmlessly"),
+                ([2], [{"error_code": -1}], [good], "differs"), ([2], [{"error_message": None}], [{"error_message": "(text)"}], "same"),
                 ([2], [good], [{"error_code": 35}], "not supported"), ([2], [good], [{"error_code": 30}], "differs"), ([4], [good], [good], "not supported"),
                 ([2, 4], [good] * 2, [good] * 2, "differs harmlessly"), ([2, 4], [good] * 2, [good, bad], "not supported"),
                 ([4, 2], [good] * 2, [good, bad], "differs")):
             with self.subTest(versions=versions, kafka=kafka, broker=broker):
                 self.assertEqual(self.verdict([call("heartbeat", version) for version in versions], kafka, broker), expected)
         self.assertEqual(self.verdict([call("share_fetch", 1)], [good], []), "not supported")
+
+    def test_a_failed_setup_step_means_not_run(self):
+        self.cluster.versions = {"create_topics": range(8), "heartbeat": range(3)}
+        good, steps = {"error_code": 0}, [made({"name": "t"}), call("heartbeat", 2)]
+        for response, how in (({"error_code": 38}, "create_topics got INVALID_REPLICATION_FACTOR"), ("closed", "the response to create_topics is 'closed'")):
+            result = self.result(steps, [good, good], [response])
+            self.assertEqual((result.verdict, result.obstacle, result.differs), ("not run", f"creating the topics failed: {how}", False))
+        self.assertEqual(self.verdict([steps[0], call("share_fetch", 1)], [good, good], [{"error_code": 38}]), "not supported")
+        del self.cluster.versions["create_topics"]
+        self.assertEqual(self.verdict(steps, [good, good], []), "not run")
+
+    def test_a_scenario_is_judged_without_an_optional_setup_step_if_it_matches(self):
+        self.cluster.versions = {"incremental_alter_configs": range(2), "heartbeat": range(3)}
+        good, bad = {"error_code": 0}, {"error_code": 40}
+        steps = [call("heartbeat", 2), group_configured("g", [{"name": "k"}]), call("heartbeat", 2)]
+        for broker, expected in (([good, bad, good], "same"), ([good, bad, bad], "not run"), ([bad, bad, good], "differs"), ([good, good, bad], "differs")):
+            self.assertEqual(self.verdict(steps, [good] * 3, broker), expected, broker)
+
+    def test_an_order_matters_only_where_the_protocol_defines_it(self):
+        self.cluster.versions = {"metadata": range(13)}
+        first, second = ({"partition_index": index, "replica_nodes": [1, 2]} for index in range(2))
+        for partitions, expected in (([second, first], "same"), ([first, first], "differs"), ([first, {**second, "replica_nodes": [2, 1]}], "differs")):
+            kafka, broker = ({"topics": {"t": {"partitions": each}}} for each in ([first, second], partitions))
+            self.assertEqual(self.verdict([call("metadata", 12)], [kafka], [broker]), expected)
+
+    def test_an_accepted_answer_shows_its_evidence_and_holds_only_for_its_request(self):
+        self.cluster.versions = {"end_txn": range(6)}
+        commit, abort = (self.result([call("end_txn", 5, committed=each)], [{"error_code": 48}], [{"error_code": 90}], "transactions: timeout")
+                         for each in (True, False))
+        self.assertEqual((commit.verdict, abort.verdict), ("differs harmlessly", "differs"))
+        self.assertIn("KAFKA-20785", commit.differences()[0].reason)
+
+    def test_an_accepted_refusal_excuses_what_follows_from_it_and_nothing_else(self):
+        self.cluster.versions = {"produce": range(10)}
+
+        def produced(*partitions):
+            return {"responses": {"t": {"partition_responses": {str(index): {"error_code": code, "base_offset": offset}
+                                                                for index, (code, offset) in enumerate(partitions)}}}}
+
+        kafka, refused = [produced((0, 0), (0, 0)), produced((0, 3))], produced((87, -1), (0, 0))
+        for broker, expected in (([refused, produced((0, 0))], "differs harmlessly"), ([refused, "closed"], "differs"),
+                                 ([kafka[0], produced((0, 0))], "differs"), ([produced((87, -1), (0, 7)), kafka[1]], "differs")):
+            self.assertEqual(self.verdict([call("produce", 9)] * 2, kafka, broker, "a bad compressed batch: a record one too long"), expected, broker)
+
+    def test_a_broker_s_key_counts_only_if_clients_act_on_it(self):
+        self.cluster.versions = {"describe_configs": range(5)}
+        for kind, key, expected in ((4, "num.io.threads", "differs harmlessly"), (4, "message.max.bytes", "differs"), (2, "segment.ms", "differs")):
+            kafka, broker = ({"results": [{"resource_type": kind, "configs": {key: {"name": key, "value": value, "config_source": 1}}}]} for value in "12")
+            self.assertEqual(self.verdict([call("describe_configs", 4)], [kafka], [broker]), expected, key)
 
     def test_an_offset_matters_only_without_an_error(self):
         self.cluster.versions = {"produce": range(10)}
@@ -217,8 +295,17 @@ class Recordings(unittest.TestCase):
 
     def test_every_pattern_names_a_scenario(self):
         names = [each.name for each in catalog.scenarios()]
-        for pattern in {*catalog.CLUSTER_WIDE, *catalog.TIMED, *(need.scenario for need in catalog.all_needs())}:
+        for pattern in {*catalog.CLUSTER_WIDE, *catalog.TIMED, *(line.scenario for line in (*catalog.all_needs(), *accepted_answers()))}:
             self.assertTrue(any(catalog.matches(name, [pattern]) for name in names), pattern)
+        self.assertEqual(ExpectedDifferences(catalog.HERE / "harmless_differences.tsv").unseen(), [])
+
+    def test_every_scenario_has_an_impact_and_every_impact_a_scenario(self):
+        self.assertEqual({each.impact for each in catalog.scenarios()}, {impact for _, impact in catalog.all_impacts()})
+
+    def test_malformed_subscriptions_need_a_disposable_cluster(self):
+        scenario, = catalog.scenarios(["malformed subscriptions *"])
+        self.assertIn("--disposable-cluster", scenario.obstacle(ClusterInfo(Security(), 1, "p-")))
+        self.assertEqual(scenario.obstacle(ClusterInfo(Security(), 1, "p-", is_disposable=True)), "")
 
     def test_the_text_keeps_every_response(self):
         long = {"padding": {f"key {number}": "x" * 50 for number in range(20)}}

@@ -191,7 +191,7 @@ def play_seeds(number: int, options: argparse.Namespace, known: ExpectedDifferen
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("patterns", nargs="*", default=["*"], help="of features or scenarios, as in a shell")
-    parser.add_argument("--record", action="store_true", help="write Kafka's responses into recordings/")
+    parser.add_argument("--record", action="store_true", help="write Kafka's responses into braid_compat/strict/recorded/")
     parser.add_argument("--kafka", type=int, action="append", default=[], metavar="NODES", help="check that a Kafka of so many nodes matches the recordings")
     parser.add_argument("--braid", type=int, action="append", default=[], metavar="NODES", help="check that Braid differs only as its table says")
     parser.add_argument("--seeds", type=int, default=0, metavar="N", help="send so many mixes of random requests to both")
@@ -218,7 +218,8 @@ def main() -> int:
                     failures += check(dataclasses.replace(cluster, is_disposable=True), f"{product.name}-on-{nodes}-disposable", cluster_wide, table)
     with concurrent.futures.ThreadPoolExecutor(options.pairs) as pool:
         failures += sum(pool.map(lambda number: play_seeds(number, options, known), range(min(options.pairs, options.seeds))))
-    unseen = known.unseen(many_random=options.seeds >= MANY_SEEDS) if 1 in options.braid and options.patterns == ["*"] else []
+    unseen = known.unseen() if 1 in options.braid and options.patterns == ["*"] else []
+    unseen = [line for line in unseen if line.scenario != "*" or options.seeds >= MANY_SEEDS]  # such a line may show only among random requests
     for line in unseen:
         print(f"no longer seen: {line}")
     print(f"side by side: {failures + len(unseen)} failures" + (f", {options.seeds} seeds from {options.seed}" if options.seeds else ""))

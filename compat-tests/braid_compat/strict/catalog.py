@@ -10,6 +10,7 @@ from collections.abc import Iterable
 from braid_compat.client.cluster_info import ClusterInfo
 from braid_compat.results import STRICT
 from braid_compat.strict.steps import Step
+from braid_compat.strict.tables import table_rows
 
 HERE = pathlib.Path(__file__).resolve().parent
 # In the order of the report. The first row that matches a scenario's file and name decides.
@@ -34,11 +35,12 @@ FEATURES = (
     ("cluster administration", "administration", ("*",)),
 )
 FEATURE_NAMES = list(dict.fromkeys(feature for feature, _, _ in FEATURES))
+LEAVES_GROUPS = "malformed subscriptions keep all offsets"  # Kafka 3.9 and 4.2 cannot delete two of its groups until their coordinator restarts
 # These change the whole cluster, or depend on all of it. They run one at a time, and only on a disposable cluster.
 # The list is not what keeps a cluster safe: the guard denies such requests in any scenario.
 CLUSTER_WIDE = ("a broker is altered*", "a broker gets *", "lists of a broker *", "other configuration is changed", "leaders are elected", "features are *",
                 "delegation tokens *", "client telemetry *", "streams: the feature is off", "offsets of the group without a name",
-                "all topics are described *")
+                "all topics are described *", LEAVES_GROUPS)
 # These must send some requests within a second of each other, which a busy machine may miss. They get a second attempt.
 TIMED = ("whoever does not join again is left out", "a leader that assigns nothing is removed", "a silent member is removed",
          "an id that is not used is not waited for")
@@ -60,7 +62,11 @@ class Scenario:
     source: str  # its file's name, without "of_"
     steps: list[Step]
     level = STRICT
-    impact = ""
+
+    @property
+    def impact(self) -> str:
+        """What an application would notice of a difference."""
+        return next(impact for pattern, impact in all_impacts() if matches(self.name, [pattern]) or pattern == self.feature)
 
     @property
     def feature(self) -> str:
@@ -85,7 +91,8 @@ class Scenario:
     def obstacle(self, cluster: ClusterInfo) -> str:
         """Why it cannot run on this cluster, or an empty string. A setting that the broker does not report is assumed to fit."""
         if self.is_cluster_wide and not cluster.is_disposable:
-            return "it affects the whole cluster, and needs --disposable-cluster"
+            harm = "it may leave groups that cannot be deleted" if self.name == LEAVES_GROUPS else "it affects the whole cluster"
+            return f"{harm}, and needs --disposable-cluster"
         if self.commits_in_transactions and not cluster.is_disposable and not verifies_offset_commits(cluster):
             return "a broker that does not verify its commits would keep a hanging transaction in the offsets topic, so it needs --disposable-cluster"
         for need in [] if cluster.is_temporary else self.needs():
@@ -107,9 +114,9 @@ def matches(name: str, patterns: Iterable[str]) -> bool:
     return any(fnmatch.fnmatchcase(name, pattern) for pattern in patterns)
 
 
-def table_rows(path: pathlib.Path) -> list[list[str]]:
-    """Without the heading, comments and empty lines."""
-    return [line.split("\t") for line in path.read_text(encoding="utf-8").splitlines() if line and not line.startswith("#")][1:]
+@functools.cache
+def all_impacts() -> list[list[str]]:
+    return table_rows(HERE / "impacts.tsv")
 
 
 @functools.cache

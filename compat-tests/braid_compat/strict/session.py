@@ -111,7 +111,7 @@ class Session:
     def settle(self, step: Step, responses: Sequence[Any]) -> None:
         """Waits until every broker has applied the step's changes of topics and configuration."""
         for call, response in zip(step.calls, responses):
-            if call.api in METADATA_CHANGES and isinstance(response, dict) and 0 in codes_in(response) and not _only_validates(call):
+            if call.api in METADATA_CHANGES and isinstance(response, dict) and 0 in codes_in(response) and not only_validates(call):
                 self._await_marker()
                 if call.is_setup and codes_in(response) == {0}:
                     self._await_leaders(self._names.request(call, call.body)["topics"])
@@ -204,5 +204,5 @@ class Session:
                                    {"replica_id": -1, "topics": [{"name": topic["name"], "partitions": partitions}]})
 
 
-def _only_validates(call: Call) -> bool:
+def only_validates(call: Call) -> bool:
     return isinstance(call.body, dict) and bool(call.body.get("validate_only"))

@@ -8,6 +8,7 @@ import struct
 import time
 import typing
 
+from braid_compat.client.guard import GROUP
 from braid_compat.strict.odd_batches import batch
 from braid_compat.protocol.schemas import api_named
 
@@ -38,6 +39,8 @@ class Step:
 
     calls: tuple
     holds: typing.Callable | None = None
+    setup: str = ""  # what it does, if it only prepares the scenario: its failure means that the scenario is not run
+    is_optional: bool = False  # the scenario goes on after this set-up has failed, as long as the responses are Kafka's
 
 
 @dataclasses.dataclass(frozen=True)
@@ -77,7 +80,11 @@ def together(*steps):
 
 def until(holds, step) -> Step:
     """`holds` takes the answer of each call and says whether it is the one that is waited for."""
-    return Step(step.calls, holds)
+    return dataclasses.replace(step, holds=holds)
+
+
+def setup(what: str, step: Step, is_optional: bool = False) -> Step:
+    return dataclasses.replace(step, setup=what, is_optional=is_optional)
 
 
 def records(holds=1, **fields):
@@ -96,7 +103,12 @@ def every_version(api, *bodies, first=None):
     return [call(api, version, body) for version in versions(api, first) for body in bodies]
 
 
+def group_configured(group: str, changes: list[dict[str, typing.Any]]) -> Step:
+    change = call("incremental_alter_configs", 1, resources=[{"resource_type": GROUP, "resource_name": group, "configs": changes}])
+    return setup(f"setting {' and '.join(each['name'] for each in changes)}", change, is_optional=True)
+
+
 def made(*topics):
     """Topics by their fields: one partition, if nothing else is said."""
     every = [{"num_partitions": 1, "replication_factor": 1, **topic} for topic in topics]
-    return Step((Call("create_topics", 7, {"topics": every, "timeout_ms": 60_000}, is_setup=True),))
+    return Step((Call("create_topics", 7, {"topics": every, "timeout_ms": 60_000}, is_setup=True),), setup="creating the topics")

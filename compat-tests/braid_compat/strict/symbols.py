@@ -103,7 +103,7 @@ class Symbols:
         """An answer as both brokers should tell it."""
         if isinstance(answer, dict):
             if api == "fetch" and answer.get("error_code") == INCONSISTENT_TOPIC_ID and "aborted_transactions" in answer:
-                answer = {**answer, "aborted_transactions": answer["aborted_transactions"] or []}  # as with UNKNOWN_TOPIC_ID, the expected difference
+                answer = {**answer, "aborted_transactions": answer["aborted_transactions"] or []}  # Kafka has null beside this error, and a list beside others
             if answer.get("error_code") and answer.get("producer_id") == 0:  # the field's default, which may also be a real id
                 answer = {**answer, "producer_id": None}
             if api == "describe_transactions" and answer.get("topic") == "__consumer_offsets":  # the partition depends on the group's prefix

@@ -8,15 +8,14 @@ from collections.abc import Generator, Iterable
 from typing import Any
 
 from braid_compat.strict.scenarios.of_groups import COORDINATOR, MEMBER, beats, commits, committed, described, joins, leaves, syncs
-from braid_compat.strict.steps import Step, call, made, topic_text, until, versions
+from braid_compat.strict.steps import Step, call, group_configured, made, topic_text, until, versions
 
 Steps = list[Step]
-GROUP_RESOURCE = 32
 
 
 def configured(**configs: int) -> Any:
     changes = [{"name": "consumer." + name.replace("_", "."), "config_operation": 0, "value": str(value)} for name, value in configs.items()]
-    return call("incremental_alter_configs", 1, resources=[{"resource_type": GROUP_RESOURCE, "resource_name": "g", "configs": changes}])
+    return group_configured("g", changes)
 
 
 def beat(member: str, epoch: int, owns: Iterable[int] | None = None, version: int = 1, **fields: Any) -> Any:

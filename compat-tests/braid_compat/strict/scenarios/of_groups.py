@@ -2,7 +2,7 @@
 
 import struct
 
-from braid_compat.strict.steps import call, every_version, late_answer, made, text, together, topic_text, until, versions
+from braid_compat.strict.steps import call, every_version, late_answer, made, setup, text, together, topic_text, until, versions
 
 NO_ID = "AAAAAAAAAAAAAAAAAAAAAA"
 LAST = {api: versions(api)[-1] for api in ("join_group", "sync_group", "heartbeat", "leave_group", "describe_groups", "list_groups")}
@@ -82,8 +82,9 @@ def fetched_in_every_version(**options):
 
 
 # Kafka names its coordinator before that serves: a group in each of the two partitions tells when.
-COORDINATOR = until(lambda found, told: found["error_code"] == 0 and not any(group["error_code"] for group in told["groups"].values()),
-                    together(call("find_coordinator", 2, key="g"), call("describe_groups", 5, groups=["g", "h"])))
+COORDINATOR = setup("finding the group coordinator", until(
+    lambda found, told: found["error_code"] == 0 and not any(group["error_code"] for group in told["groups"].values()),
+    together(call("find_coordinator", 2, key="g"), call("describe_groups", 5, groups=["g", "h"]))))
 TOPIC = made({"name": "t", "num_partitions": 2})
 READY = [TOPIC, COORDINATOR]
 
@@ -123,12 +124,23 @@ SUBSCRIPTIONS = {
     "version 1": b"\0\1" + subscription("t")[2:] + owned(0),
     "version 3": b"\0\3" + subscription("t")[2:] + owned(0) + struct.pack(">i", 7) + text("rack"),
     "version 9": b"\0\x09" + subscription("t")[2:] + b"what comes then",
-    "version -1": b"\xff\xff" + subscription("t")[2:],
     "to nothing": subscription(),
-    "cut short": subscription("t")[:8],
-    "empty": b"",
-    "of another kind": b"nonsense",
 }
+MALFORMED_SUBSCRIPTIONS = {"version -1": b"\xff\xff" + subscription("t")[2:], "cut short": subscription("t")[:8], "empty": b"", "of another kind": b"nonsense"}
+
+
+def offsets_deleted_beside(subscriptions):
+    """Each subscription is that of the only member in a group of consumers, and in a group of another protocol type."""
+    return [
+        made({"name": "t"}, {"name": "u"}),
+        COORDINATOR,
+        *(together(*(joins(name, version=3, group=f"{kind}, {name}", protocol_type=kind, protocols=[{"name": "range", "metadata": metadata}], **PATIENT)
+                     for name, metadata in subscriptions.items())) for kind in ("consumer", "connect")),
+        *(call("offset_delete", 0, group_id=f"{kind}, {name}", topics=[{"name": topic, "partitions": [{"partition_index": 0}]} for topic in "tu"])
+          for name in subscriptions for kind in ("consumer", "connect")),
+        call("list_groups", LAST["list_groups"]),
+    ]
+
 
 ODD_JOINS = {
     "no group": {"group": ""},
@@ -463,15 +475,8 @@ SCENARIOS = {
         joins("a", MEMBER[1]),
         call("list_groups", 5),
     ],
-    "what members subscribe to keeps its offsets": [
-        made({"name": "t"}, {"name": "u"}),
-        COORDINATOR,
-        *(together(*(joins(name, version=3, group=f"{kind}, {name}", protocol_type=kind, protocols=[{"name": "range", "metadata": metadata}], **PATIENT)
-                     for name, metadata in SUBSCRIPTIONS.items())) for kind in ("consumer", "connect")),
-        *(call("offset_delete", 0, group_id=f"{kind}, {name}", topics=[{"name": topic, "partitions": [{"partition_index": 0}]} for topic in "tu"])
-          for name in SUBSCRIPTIONS for kind in ("consumer", "connect")),
-        call("list_groups", LAST["list_groups"]),
-    ],
+    "what members subscribe to keeps its offsets": offsets_deleted_beside(SUBSCRIPTIONS),
+    "malformed subscriptions keep all offsets": offsets_deleted_beside(MALFORMED_SUBSCRIPTIONS),
     "whoever does not join again is left out": [*QUICK_PAIR, syncs("a", MEMBER[1], 2, MEMBER[1:3]), syncs("b", MEMBER[2], 2), joins("a", MEMBER[1], **QUICK), beats("b", MEMBER[2], 2), described()],
     "a leader that assigns nothing is removed": [*QUICK_PAIR, syncs("b", MEMBER[2], 2, answer="later"), has_synced("b"), beats("a", MEMBER[1], 2),
                                                  joins("b", MEMBER[2], **QUICK), described()],

@@ -96,6 +96,7 @@ def session(version):
 
 
 FRESH = call("init_producer_id", 5, transactional_id=None, transaction_timeout_ms=60_000)
+THIRD_TOPIC = "topic_id#3"  # the ids of new topics are numbered in the order of their names
 TIMES = b"".join(record(delta, later_ms=later) for delta, later in enumerate((300, 100, 200)))
 
 SCENARIOS = {
@@ -201,15 +202,15 @@ SCENARIOS = {
     "records are deleted": [
         made({"name": "t", "num_partitions": 2}, {"name": "compacted", "configs": [{"name": "cleanup.policy", "value": "compact"}]},
              {"name": "both", "configs": [{"name": "cleanup.policy", "value": "compact,delete"}]}),
-        *(written(records(3)) for _ in range(4)),
+        *(written(records(3), topic_id=THIRD_TOPIC) for _ in range(4)),
         *every_version("delete_records", *(deleted(offset) for offset in (-2, 1, 0, 4, 13))),
         *every_version("delete_records", deleted(0, 7), deleted(0, topic="missing"), deleted(0, topic="compacted"), deleted(0, topic="both"), deleted(-1, topic="")),
-        *every_version("fetch", *(read(wanted(offset)) for offset in (0, 3, 4, 5, 12, 13))),
+        *every_version("fetch", *(read(wanted(offset, topic_id=THIRD_TOPIC)) for offset in (0, 3, 4, 5, 12, 13))),
         *every_version("list_offsets", *(offsets(time) for time in (-1, -2, -3, -4, 0, MOMENT))),
         *every_version("delete_records", deleted(-1)),
-        *every_version("fetch", read(wanted(12)), read(wanted(4))),
+        *every_version("fetch", read(wanted(12, topic_id=THIRD_TOPIC)), read(wanted(4, topic_id=THIRD_TOPIC))),
         *every_version("list_offsets", *(offsets(time) for time in (-1, -2, -3, -4, 0, MOMENT))),
-        written(records(3)),
+        written(records(3), topic_id=THIRD_TOPIC),
     ],
     "the record with the largest timestamp is deleted": [
         made({"name": "t"}),

@@ -5,16 +5,15 @@ from __future__ import annotations
 from typing import Any
 
 from braid_compat.strict.scenarios.of_groups import COORDINATOR, commits, committed, joins
-from braid_compat.strict.steps import Step, call, made, records, until, versions
+from braid_compat.strict.steps import Step, call, group_configured, made, records, setup, until, versions
 
 GAP, ACCEPT, RELEASE, REJECT, RENEW = range(5)
-GROUP_RESOURCE = 32
 TOPIC = "topic_id#1"
 
 
 def configured(group: str = "g", **configs: object) -> Step:
     changes = [{"name": name.replace("_", "."), "config_operation": 0, "value": str(value)} for name, value in configs.items()]
-    return call("incremental_alter_configs", 1, resources=[{"resource_type": GROUP_RESOURCE, "resource_name": group, "configs": changes}])
+    return group_configured(group, changes)
 
 
 def beat(member: str, epoch: int, topics: list[str] | None = None, **fields: Any) -> Step:
@@ -81,8 +80,8 @@ def batch(first: int, last: int, delivery_state: int, count: int) -> dict[str, i
     return {"first_offset": first, "last_offset": last, "delivery_state": delivery_state, "delivery_count": count}
 
 
-SHARE_COORDINATOR = until(lambda answer: answer["coordinators"][0]["error_code"] == 0,
-                          call("find_coordinator", 6, key_type=2, coordinator_keys=["g:AAAAAAAAAAAAAAAAAAAAAg:0"]))
+SHARE_COORDINATOR = setup("finding the share coordinator", until(
+    lambda answer: answer["coordinators"][0]["error_code"] == 0, call("find_coordinator", 6, key_type=2, coordinator_keys=["g:AAAAAAAAAAAAAAAAAAAAAg:0"])))
 READY = [made({"name": "t"}), COORDINATOR, SHARE_COORDINATOR, configured(share_assignment_interval_ms=0, share_assignor_offload_enable="false")]
 JOINED = until(lambda answer: answer["assignment"]["topic_partitions"], beat("a", 0, ["t"]))
 FILLED = [*READY, altered(0), produced(), produced(), produced()]

@@ -6,20 +6,20 @@ from collections.abc import Iterable
 from typing import Any
 
 from braid_compat.strict.scenarios.of_administration import finalized, levels
-from braid_compat.strict.scenarios.of_consumer_groups import DELETED, GROUP_RESOURCE, LISTED, OFFSET_DELETED, fetch_as
+from braid_compat.strict.scenarios.of_consumer_groups import DELETED, LISTED, OFFSET_DELETED, fetch_as
 from braid_compat.strict.scenarios.of_consumer_groups import beat as consumer_beat
 from braid_compat.strict.scenarios.of_consumer_groups import describe as consumer_describe
 from braid_compat.strict.scenarios.of_consumer_groups import full as consumer_join
 from braid_compat.strict.scenarios.of_groups import COORDINATOR, MEMBER, beats, commits, committed, described, joins, leaves, syncs
 from braid_compat.strict.scenarios.of_transactional_offsets import Transaction
-from braid_compat.strict.steps import Step, call, made, until, versions
+from braid_compat.strict.steps import Step, call, group_configured, made, until, versions
 
 Fields = dict[str, Any]
 
 
 def configured(**configs: object) -> Step:
     changes = [{"name": "streams." + name.replace("_", "."), "config_operation": 0, "value": str(value)} for name, value in configs.items()]
-    return call("incremental_alter_configs", 1, resources=[{"resource_type": GROUP_RESOURCE, "resource_name": "g", "configs": changes}])
+    return group_configured("g", changes)
 
 
 def internal(name: str, partitions: int = 0, **fields: Any) -> Fields:

@@ -2,13 +2,13 @@
 
 from braid_compat.client.guard import METRICS
 from braid_compat.strict.scenarios.of_configs import replaced
-from braid_compat.strict.steps import Step, call
+from braid_compat.strict.steps import Step, call, setup
 
 NO_ID, RESERVED_ID = "AAAAAAAAAAAAAAAAAAAAAA", "AAAAAAAAAAAAAAAAAAAAAQ"
 
 
 def subscription(name: str, **values: str) -> Step:
-    return call("alter_configs", 2, replaced(METRICS, name, **values))
+    return setup("creating a subscription", call("alter_configs", 2, replaced(METRICS, name, **values)))
 
 
 def get(instance: int = 0, client_id: str = "side") -> Step:

@@ -4,7 +4,7 @@ import itertools
 
 from braid_compat.strict.odd_batches import TRANSACTIONAL
 from braid_compat.strict.scenarios.of_records import offsets, read, to, wanted
-from braid_compat.strict.steps import MOMENT, call, every_version, made, records, until, versions
+from braid_compat.strict.steps import MOMENT, call, every_version, made, records, setup, until, versions
 
 TOPIC = made({"name": "t", "num_partitions": 2})
 PRODUCERS = call("describe_producers", 0, topics=[{"name": "t", "partition_indexes": [0]}])
@@ -20,7 +20,8 @@ class Instance:
         return {"transactional_id": self.name, "producer_id": self.id, "producer_epoch": epoch, **other}
 
     def begin(self, timeout_ms=600_000):
-        return [until(lambda answer: answer["error_code"] == 0, call("find_coordinator", 3, key=self.name, key_type=1)),
+        return [setup("finding the transaction coordinator",
+                      until(lambda answer: answer["error_code"] == 0, call("find_coordinator", 3, key=self.name, key_type=1))),
                 until(lambda answer: answer["error_code"] == 0, self.init(transaction_timeout_ms=timeout_ms))]
 
     def init(self, version=5, **fields):
