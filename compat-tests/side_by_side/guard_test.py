@@ -4,9 +4,27 @@ import re
 import socket
 import unittest
 
+from braid_compat.client.cleanup import acl_filter, quota_change
 from braid_compat.client.cluster_info import ClusterInfo
 from braid_compat.client.connection import Connection, encode
-from braid_compat.client.guard import BROKER, CHANGES, CLUSTER_WIDE, GROUP, MADE_UP_TOPIC_ID, METRICS, READS, TOPIC, Denied, Guard
+from braid_compat.client.guard import (
+    ACL_GROUP,
+    ACL_TRANSACTIONAL_ID,
+    BROKER,
+    CHANGES,
+    CLUSTER_WIDE,
+    GROUP,
+    LITERAL,
+    MADE_UP_TOPIC_ID,
+    METRICS,
+    OF_PRINCIPALS,
+    PREFIXED,
+    READS,
+    TOPIC,
+    Acl,
+    Denied,
+    Guard,
+)
 from braid_compat.client.security import Security
 from braid_compat.protocol.schemas import API_KEYS, api_named
 from braid_compat.strict import catalog
@@ -70,10 +88,41 @@ class Rule(unittest.TestCase):
                         self.assertFalse(is_allowed(api, version, filled(request, request.fields, version, field), is_disposable=True), field.name)
 
     def test_an_api_that_no_table_lists_is_denied(self):
-        unlisted = API_KEYS.keys() - READS - CHANGES - CLUSTER_WIDE
-        self.assertLessEqual({"create_acls", "delete_acls", "alter_client_quotas", "alter_user_scram_credentials", "unregister_broker"}, unlisted)
+        unlisted = API_KEYS.keys() - READS - CHANGES - OF_PRINCIPALS - CLUSTER_WIDE
+        self.assertLessEqual({"unregister_broker"}, unlisted)
         for api in unlisted:
             self.assertFalse(is_allowed(api, versions(api)[0], {}, is_disposable=True), api)
+
+    def expect_only_own(self, api, body_of, own, foreign):
+        """A foreign element is denied alone and beside an own one, in every version and even on a disposable cluster."""
+        for version in versions(api):
+            self.assertTrue(is_allowed(api, version, body_of(own)), (api, version))
+            for element in foreign:
+                for elements in ([element], [*own, element]):
+                    self.assertFalse(is_allowed(api, version, body_of(elements), is_disposable=True), (api, version, element))
+
+    def test_an_acl_needs_an_own_resource_and_an_own_principal(self):
+        acl = Acl(TOPIC, OWN, LITERAL, f"User:{OWN}")
+        own = [acl, acl._replace(pattern_type=PREFIXED), acl._replace(resource_type=ACL_GROUP), acl._replace(resource_type=ACL_TRANSACTIONAL_ID)]
+        foreign = [*(acl._replace(resource_name=name) for name in ("*", "", "orders", PREFIX[:-1], OTHER_RUN)),
+                   *(acl._replace(principal=name) for name in ("User:*", "", "User:alice", OWN, f"Group:{OWN}", f"User:{OTHER_RUN}")),
+                   *(acl._replace(resource_type=kind) for kind in (0, 1, 4, 6, 7)), *(acl._replace(pattern_type=kind) for kind in (0, 1, 2))]
+        self.expect_only_own("create_acls", lambda acls: {"creations": [
+            dict(zip(("resource_type", "resource_name", "resource_pattern_type", "principal"), each, strict=True)) for each in acls]}, own, foreign)
+        self.expect_only_own("delete_acls", lambda acls: {"filters": [acl_filter(each) for each in acls]}, own,
+                             [*foreign, acl._replace(resource_name=None), acl._replace(principal=None)])
+
+    def test_every_part_of_a_quota_entity_must_be_own(self):
+        user, client = ("user", OWN), ("client-id", OWN)
+        foreign = [(), (("user", None),), (("client-id", None),), (("user", "alice"),), (("client-id", ""),), (("ip", OWN),), (user, ("client-id", None)),
+                   (("user", "alice"), client), (("user", OTHER_RUN),)]
+        self.expect_only_own("alter_client_quotas", lambda entities: {"entries": [quota_change(each, {"producer_byte_rate": None}) for each in entities]},
+                             [(user,), (client,), (user, client)], foreign)
+
+    def test_a_scram_user_must_be_own(self):
+        for field in ("deletions", "upsertions"):
+            self.expect_only_own("alter_user_scram_credentials", lambda names, field=field: {field: [{"name": name} for name in names]}, [OWN],
+                                 ["", "admin", OTHER_RUN])
 
     def test_changes_of_the_whole_cluster_need_a_disposable_one(self):
         for api, version, body in (
@@ -131,8 +180,8 @@ class Rule(unittest.TestCase):
 
     def test_only_the_connection_uses_sockets(self):
         imports = re.compile(r"(?m)^(import|from) (socket|harness\.(wire|schema_client))\b")
-        users = {path.name for path in catalog.HERE.glob("*.py") if imports.search(path.read_text()) and not path.name.endswith("_test.py")}
-        self.assertEqual(users, {"connection.py", "faulty_proxy.py"})
+        users = {path.name for path in catalog.HERE.parent.rglob("*.py") if imports.search(path.read_text())}
+        self.assertEqual(users, {"connection.py", "diagnosis.py"})
 
 
 if __name__ == "__main__":

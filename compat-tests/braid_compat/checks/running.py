@@ -48,7 +48,7 @@ def shown(value: Any, prefix: str) -> Any:
 def _without_foreign_names(response: Any, prefix: str) -> Any:
     """A listing may name other people's topics and groups, which do not belong in a report."""
     def is_foreign(each: Any) -> bool:
-        names = (each.get(field) for field in ("group_id", "transactional_id", "resource_name", "user", *["name"] * ("partitions" in each)))
+        names = (each.get(field) for field in ("group_id", "transactional_id", "resource_name", "entity_name", "user", *["name"] * ("partitions" in each)))
         return any(isinstance(name, str) and not name.startswith(prefix) for name in names)
 
     if isinstance(response, dict):

@@ -6,7 +6,7 @@ import dataclasses
 import itertools
 import secrets
 
-from braid_compat.client.cleanup import DELETE, DELETIONS, MARKER_KEY, OPEN_STATES
+from braid_compat.client.cleanup import DELETE, DELETIONS, LISTINGS, MARKER_KEY, OPEN_STATES
 from braid_compat.client.cluster_info import ClusterInfo
 from braid_compat.client.connection import NONE_YET, Address, Connection, Unanswered, Unreachable, address_text
 from braid_compat.client.diagnosis import security_mismatch
@@ -123,7 +123,7 @@ def _probe_own_requests(client: Client, name: str) -> None:
         "describe_configs": {"resources": [{**group, "configuration_keys": None}]},
         "incremental_alter_configs": {"resources": [{**group, "configs": [{"name": MARKER_KEY, "config_operation": DELETE}]}], "validate_only": True},
         "describe_groups": {"groups": [name]}, "describe_transactions": {"transactional_ids": [name]}, "list_groups": {},
-        "list_transactions": {"state_filters": OPEN_STATES}, "list_config_resources": {"resource_types": [GROUP]}}
+        "list_transactions": {"state_filters": OPEN_STATES}, "list_config_resources": {"resource_types": [GROUP]}, **LISTINGS}
     for api, body in probes.items():
         _probe(client, api, body, client.home)
 

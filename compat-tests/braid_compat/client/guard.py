@@ -8,7 +8,7 @@ import itertools
 import re
 import struct
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, NamedTuple
 
 from braid_compat.limits import PARTITIONS_MAX, USER_PREFIX_LENGTH_MAX
 from braid_compat.protocol.codec import Codec, Fields
@@ -18,14 +18,17 @@ USER_PREFIX = re.compile(rf"[A-Za-z0-9._-]{{0,{USER_PREFIX_LENGTH_MAX}}}")  # th
 RUN_PREFIX = re.compile(USER_PREFIX.pattern + r"braid-compat-[0-9a-f]{8}-")
 MADE_UP_TOPIC_ID = b"no such topic:"  # two more bytes complete a topic id that no broker has assigned
 TOPIC, BROKER, LOGGER, METRICS, GROUP = 2, 4, 8, 16, 32  # the types of configuration resources
+ACL_TOPIC, ACL_GROUP, ACL_TRANSACTIONAL_ID = ACL_RESOURCES = 2, 3, 5  # the types whose names can have the prefix
+LITERAL, PREFIXED = 3, 4  # the pattern types of an ACL; the others are filters that also match wildcards or shorter prefixes
+QUOTA_ENTITIES = ("user", "client-id")
 # These names lose their meaning with a prefix. Any request that names one is a change of the whole cluster, unless it only reads a topic.
 UNPREFIXED = ("", ".", "..", "__consumer_offsets", "__transaction_state", "__cluster_metadata")
 
 READS = frozenset("""
-    api_versions consumer_group_describe describe_cluster describe_configs describe_groups describe_log_dirs describe_producers describe_quorum
-    describe_share_group_offsets describe_topic_partitions describe_transactions find_coordinator list_config_resources list_groups list_offsets
-    list_partition_reassignments list_transactions offset_fetch offset_for_leader_epoch read_share_group_state_summary sasl_authenticate sasl_handshake
-    share_group_describe streams_group_describe""".split())
+    api_versions consumer_group_describe describe_acls describe_client_quotas describe_cluster describe_configs describe_groups describe_log_dirs
+    describe_producers describe_quorum describe_share_group_offsets describe_topic_partitions describe_transactions describe_user_scram_credentials
+    find_coordinator list_config_resources list_groups list_offsets list_partition_reassignments list_transactions offset_fetch offset_for_leader_epoch
+    read_share_group_state_summary sasl_authenticate sasl_handshake share_group_describe streams_group_describe""".split())
 # These affect only the resources that they name, or the connection's own session. Metadata may create topics.
 CHANGES = frozenset("""
     add_offsets_to_txn add_partitions_to_txn alter_configs alter_partition_reassignments alter_replica_log_dirs alter_share_group_offsets
@@ -33,6 +36,8 @@ CHANGES = frozenset("""
     end_txn fetch heartbeat incremental_alter_configs init_producer_id initialize_share_group_state join_group leave_group metadata offset_commit
     offset_delete produce read_share_group_state share_acknowledge share_fetch share_group_heartbeat streams_group_heartbeat
     streams_group_topology_description_update sync_group txn_offset_commit write_share_group_state write_txn_markers""".split())
+# These change what a user or client may do. Every name in them must be the run's own, also on a disposable cluster.
+OF_PRINCIPALS = frozenset(("alter_client_quotas", "alter_user_scram_credentials", "create_acls", "delete_acls"))
 CLUSTER_WIDE = frozenset("""
     create_delegation_token describe_delegation_token elect_leaders expire_delegation_token get_telemetry_subscriptions push_telemetry
     renew_delegation_token update_features""".split())
@@ -43,6 +48,15 @@ UNDECODABLE = (EOFError, IndexError, RecursionError, UnicodeDecodeError, struct.
 
 class Denied(Exception):
     """The request was not sent. The text says why."""
+
+
+class Acl(NamedTuple):
+    """The part of an ACL that says whom it concerns."""
+
+    resource_type: int
+    resource_name: str
+    pattern_type: int
+    principal: str
 
 
 def _resources(codec: Codec, fields: list[Any], values: Fields) -> Iterator[tuple[str, Any]]:
@@ -64,6 +78,17 @@ def _resources(codec: Codec, fields: list[Any], values: Fields) -> Iterator[tupl
                 yield field.name, item
 
 
+def _principal_resources(api: str, values: Fields) -> list[tuple[str, Any]]:
+    """As _resources(), for a request of OF_PRINCIPALS."""
+    if api == "alter_client_quotas":
+        return [("quota", tuple((each["entity_type"], each["entity_name"]) for each in entry["entity"])) for entry in values["entries"]]
+    if api == "alter_user_scram_credentials":
+        return [("user", each["name"]) for each in (*values["deletions"], *values["upsertions"])]
+    if api == "create_acls":
+        return [("acl", Acl(each["resource_type"], each["resource_name"], each["resource_pattern_type"], each["principal"])) for each in values["creations"]]
+    return [("acl", Acl(*(each[f"{field}_filter"] for field in Acl._fields))) for each in values["filters"]]
+
+
 def _is_confined(pattern: str, prefix: str) -> bool:
     """Whether the regular expression is the prefix followed by one group, so that it can match no other name.
     A dot in the prefix may be escaped or not, since it stands for one character and the run's random part must still follow."""
@@ -83,11 +108,11 @@ class Guard:
             raise ValueError(f"{prefix!r} is not the prefix of a run")
         self.prefix, self._is_disposable = prefix, is_disposable
         self._topic_ids = {bytes(16)}
-        self.named: dict[str, set[Any]] = {kind: set() for kind in ("topic", "group", "transactional_id", "config")}
+        self.named: dict[str, set[Any]] = {kind: set() for kind in ("topic", "group", "transactional_id", "config", "acl", "quota", "user")}
 
     def check(self, api: str, version: int, body: bytes) -> None:
         """Raises Denied unless the request is allowed."""
-        if api not in READS | CHANGES | CLUSTER_WIDE:
+        if api not in READS | CHANGES | OF_PRINCIPALS | CLUSTER_WIDE:
             raise Denied(f"{api} is never sent")
         if api in CLUSTER_WIDE:
             self._need_disposable(f"{api} concerns the whole cluster")
@@ -97,8 +122,17 @@ class Guard:
         for kind, value in resources:
             self._check_resource(kind, value, changes=api not in READS)
         for kind, value in resources:
-            if api not in READS and kind in self.named and (value[1] if kind == "config" else value).startswith(self.prefix):
+            if api not in READS and kind in self.named and self.owns(kind, value):
                 self.named[kind].add(value)
+
+    def owns(self, kind: str, value: Any) -> bool:
+        """Takes a key of `named`, and a value of that kind. A null name means all names, or the default."""
+        if kind == "acl":
+            return (value.resource_type in ACL_RESOURCES and value.pattern_type in (LITERAL, PREFIXED) and self.owns("name", value.resource_name)
+                    and (value.principal or "").startswith(f"User:{self.prefix}"))
+        if kind == "quota":
+            return bool(value) and all(entity_type in QUOTA_ENTITIES and self.owns("name", name) for entity_type, name in value)
+        return str((value[1] if kind == "config" else value) or "").startswith(self.prefix)
 
     def observe(self, api: str, response: Fields) -> None:
         """Learns the ids of the run's own topics."""
@@ -117,12 +151,15 @@ class Guard:
             raise Denied(f"the {api} request is malformed") from None
         if source.read(1):
             raise Denied(f"the {api} request has surplus bytes")
-        return list(_resources(codec, request.fields, values))
+        return _principal_resources(api, values) if api in OF_PRINCIPALS else list(_resources(codec, request.fields, values))
 
     def _check_resource(self, kind: str, value: Any, changes: bool) -> None:
         if kind == "topic_id":
             if value not in self._topic_ids and not value.startswith(MADE_UP_TOPIC_ID):
                 raise Denied("it names the id of a topic that is not the run's own")
+        elif kind in ("acl", "quota", "user"):
+            if not self.owns(kind, value):
+                raise Denied(f"it could change somebody else's {kind}")
         elif kind == "pattern":
             if value and not _is_confined(value, self.prefix):
                 raise Denied("its regular expression could match a topic that is not the run's own")
