@@ -119,7 +119,7 @@ class Pipelining(unittest.TestCase):
             with Broker({**SETTINGS, "audit.log.file": log}) as broker:
                 create_topic(broker.port, "t", partitions=1)
                 with coordinator_client(broker, "g") as client:
-                    client.send(b"".join(commit_request("g", offset, 0) for offset in offsets))
+                    client.send(b"".join(commit_request("g", "t", {0: offset}, correlation_id=0) for offset in offsets))
                     for _ in offsets:
                         client.receive_frame()
                 self.assertEqual(broker.stop(), 0)
