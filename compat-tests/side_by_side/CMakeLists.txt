@@ -1,6 +1,7 @@
 # `braid compat`: the same requests to any broker as were recorded with Apache Kafka. The tests with Kafka are not run where Maven gives none.
 braid_python_test(side_by_side.the_comparison_finds_what_is_planted comparison_test.py)
 braid_python_test(side_by_side.guard guard_test.py)
+braid_python_test(side_by_side.records records_test.py)
 braid_python_test(side_by_side.principals principals_test.py SYSTEM_PYTHON)
 braid_python_test(side_by_side.principals_on_three_brokers principals_test.py SYSTEM_PYTHON FULL TIMEOUT 900 ENV BRAID_FULL=1)
 braid_python_test(side_by_side.routing_client routing_test.py)

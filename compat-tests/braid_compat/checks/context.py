@@ -49,6 +49,13 @@ def errors_in(response: Fields) -> list[str]:
     return sorted(name_of(code) for code in codes_in(response) - {0})
 
 
+def only(entries: list[Fields]) -> Fields:
+    """The entry of a response to a request that named one resource."""
+    if len(entries) != 1:
+        raise Failure("number of entries", len(entries), 1)
+    return entries[0]
+
+
 class Context:
     """Belongs to one scenario and one thread. As a context manager, it removes what the scenario has created.
 

@@ -156,6 +156,8 @@ class Member:
             with self._context.in_versions(self.group.versions):
                 self._context.require(self._context.client.version_of("join_group") >= 4, "errors", [error], "none that this version lacks")
             self._take_id(response)
+        elif error == "UNKNOWN_MEMBER_ID" and self.generation < 0:  # Kafka 3 may drop an empty group together with the ids that it has just given out
+            self.id = ""
         elif response["error_code"] in COORDINATOR_NOT_READY:
             self.heartbeat()  # it is repeated until the coordinator is found
         elif error == REBALANCING:

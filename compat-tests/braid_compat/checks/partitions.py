@@ -86,6 +86,26 @@ def fetch_body(offsets: Mapping[Partition, int], committed: bool = False, partit
             **others}
 
 
+def fetch_each(context: Context, offsets: Mapping[Partition, int], committed: bool = False, **others: int) -> dict[Partition, Fields]:
+    """The entries of all these partitions. A broker that enforces a quota responds without any, and is asked again."""
+    results: dict[Partition, Fields] = {}
+    for _ in polls(context.cluster.timeout):
+        missing = {partition: offset for partition, offset in offsets.items() if partition not in results}
+        results |= partitions_of("fetch", context.ok("fetch", **fetch_body(missing, committed, **others)))
+        if not _only_whole_brokers_are_missing(context, set(offsets) - set(results), set(results)):
+            break
+    context.expect("partitions", set(results), set(offsets))
+    return results
+
+
+def _only_whole_brokers_are_missing(context: Context, missing: set[Partition], present: set[Partition]) -> bool:
+    return bool(missing) and {leader_of(context, each) for each in missing}.isdisjoint(leader_of(context, each) for each in present)
+
+
+def leader_of(context: Context, partition: Partition) -> int:
+    return context.client.topic(partition[0]).leaders[partition[1]]
+
+
 def consumed(fetched: Fields, position: int, committed: bool = False) -> tuple[list[Record], int]:
     """The records that a consumer at `position` delivers from one partition of a Fetch response, and its next position."""
     aborted = sorted((each["first_offset"], each["producer_id"]) for each in fetched["aborted_transactions"] or []) if committed else []
@@ -110,7 +130,7 @@ def read(context: Context, partition: Partition, first: int = 0, end: int | None
 
 
 def read_each(context: Context, spans: Mapping[Partition, tuple[int, int]], committed: bool = False, **fetch: int) -> dict[Partition, list[Record]]:
-    """As read() for the first offset and the end of each partition. A request names all partitions that are not finished."""
+    """As read() for the first offset and the end of each partition. Like a consumer's, every request names them all."""
     records: dict[Partition, list[Record]] = {partition: [] for partition in spans}
     positions = {partition: first for partition, (first, _) in spans.items()}
     goals = {partition: end for partition, (_, end) in spans.items()}
@@ -119,19 +139,14 @@ def read_each(context: Context, spans: Mapping[Partition, tuple[int, int]], comm
         before = None
         while positions != before and request_count < FETCHES_MAX:
             before, request_count = dict(positions), request_count + 1
-            wait = {} if any(position < goals[partition] for partition, position in positions.items()) else {"max_wait_ms": 0}
-            response = partitions_of("fetch", context.ok("fetch", **fetch_body(positions, committed, **(wait | fetch))))
-            context.expect("partitions", set(response), set(positions))
-            for partition, fetched in response.items():
+            wait = {} if all(position < goals[partition] for partition, position in positions.items()) else {"max_wait_ms": 0}
+            for partition, fetched in fetch_each(context, positions, committed, **(wait | fetch)).items():
                 new, positions[partition] = consumed(fetched, positions[partition], committed)
                 records[partition] += new
                 goals[partition] = max(spans[partition][1], fetched["last_stable_offset" if committed else "high_watermark"])
-                if positions[partition] >= goals[partition]:
-                    del positions[partition]
-            if not positions:
+            if not (behind := [partition for partition in spans if positions[partition] < goals[partition]]):
                 return records
-    partition = min(positions)
-    raise Failure("the consumer's position", positions[partition], goals[partition])
+    raise Failure("the consumer's position", positions[behind[0]], goals[behind[0]])
 
 
 def expect_records(context: Context, actual: Sequence[Record], expected: Sequence[Record]) -> None:

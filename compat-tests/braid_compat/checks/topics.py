@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from braid_compat.checks.context import Context
+from braid_compat.checks.context import Context, only
 from braid_compat.checks.partitions import LATEST, Partition, list_offsets
 from braid_compat.protocol.codec import Fields
 from braid_compat.results import NotRun
@@ -62,9 +62,7 @@ def create_partitions(context: Context, count: int, configs: Mapping[str, object
 
 def describe_topic(context: Context, name: str, node: int | None = None) -> Fields:
     """The topic's entry in a Metadata response."""
-    described: Fields
-    described, = context.ok("metadata", node=node, topics=[{"name": name}], allow_auto_topic_creation=False)["topics"]
-    return described
+    return only(context.ok("metadata", node=node, topics=[{"name": name}], allow_auto_topic_creation=False)["topics"])
 
 
 def await_topic(context: Context, name: str, partitions: int) -> None:

@@ -117,8 +117,10 @@ def _read_snappy(data: bytes) -> bytes:
 
 def _read_framed_snappy(data: bytes) -> bytes:
     source, out = io.BytesIO(data[len(SNAPPY_FRAME):]), bytearray()
-    while (size := source.read(4)) and len(out) <= BATCH_BYTES_MAX:
+    while size := source.read(4):
         out += _read_snappy(read_exactly(source, int.from_bytes(size, "big")))
+        if len(out) > BATCH_BYTES_MAX:
+            raise ValueError("a Snappy stream is too long")
     return bytes(out)
 
 

@@ -10,6 +10,7 @@ from braid_compat.checks.topics import create_partitions, describe_topic
 from braid_compat.results import CORE
 
 COMMITS = Feature("offset commits", CORE)
+SEVERAL_GROUPS_VERSION = 8  # of OffsetFetch
 
 
 @COMMITS.scenario("the last commit wins, also backwards", "After a restart or a reset of its offsets, a consumer skips or repeats records.")
@@ -55,14 +56,16 @@ def isolation(context: Context) -> None:
         commit(context, group, {partition: offset})
     for offset, group in enumerate(groups, 1):
         expect_committed(context, group, {partition: offset})
+    if context.client.version_of("offset_fetch") < SEVERAL_GROUPS_VERSION:
+        return
     topics = [{"name": partition[0], "partition_indexes": [0]}]
-    for _ in context.every_version("offset_fetch", lowest={"offset_fetch": 8}) if context.client.version_of("offset_fetch") >= 8 else ():
+    for _ in context.every_version("offset_fetch", lowest={"offset_fetch": SEVERAL_GROUPS_VERSION}):
         results = context.ok("offset_fetch", groups=[{"group_id": group, "topics": topics} for group in groups])["groups"]
         context.expect("offsets of several groups", {each["group_id"]: each["topics"][0]["partitions"][0]["committed_offset"] for each in results},
                        {group: offset for offset, group in enumerate(groups, 1)})
 
 
-@COMMITS.scenario("one commit covers many partitions and topics", "A consumer with many partitions loses or mixes up their offsets, and lag is reported wrongly.")
+@COMMITS.scenario("one commit covers many partitions and topics", "A consumer with many partitions loses or mixes up their offsets.")
 def many_partitions(context: Context) -> None:
     group, partitions = new_group_id(context), [partition for count in (66, 2) for partition in create_partitions(context, count)]
     partitions = partitions[1::2] + partitions[::2]

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import time
-
-from braid_compat.checks.context import Context, errors_in
+from braid_compat.checks.context import Context, errors_in, only
 from braid_compat.checks.core.samples import noise
 from braid_compat.checks.groups import REBALANCING, Group, Member, settle
 from braid_compat.checks.offsets import NO_OFFSET, commit, commit_body, expect_accepted, expect_committed
 from braid_compat.checks.scenario import Feature
 from braid_compat.checks.topics import create_topic
+from braid_compat.client.routing import polls
 from braid_compat.protocol.codec import Fields
 from braid_compat.results import CORE
 
@@ -18,6 +17,7 @@ MEMBER_APIS = ("find_coordinator", "join_group", "sync_group", "heartbeat", "lea
 STATIC_VERSIONS = {"join_group": 5, "sync_group": 3, "heartbeat": 3, "leave_group": 3, "offset_commit": 7}
 STALE = ("ILLEGAL_GENERATION", "UNKNOWN_MEMBER_ID", REBALANCING)  # after each of these, a client joins again
 SHORT_SESSION_MS = 6000  # the lowest that Kafka allows by default
+DEFAULT_SESSION_MS = 45_000  # of Kafka's consumer
 HEARTBEAT_SECONDS = 0.1
 
 
@@ -37,12 +37,11 @@ def expect_rebalance(*groups: Group) -> None:
         group.context.require(group.plan["generation_id"] > old, "generation_id", group.plan["generation_id"], f"more than {old}")
 
 
-def stay(context: Context, members: list[Member], seconds: float) -> None:
-    deadline = time.monotonic() + seconds
-    while time.monotonic() < deadline:
+def expect_stable(context: Context, members: list[Member], seconds: float = 0) -> None:
+    """Sends heartbeats for this long, and at least one."""
+    for _ in polls(seconds):
         for member in members:
             context.expect("errors", errors_in(member.heartbeat()), [])
-        context.pause(HEARTBEAT_SECONDS)
 
 
 def follower_of(group: Group) -> Member:
@@ -108,7 +107,7 @@ def scaling(context: Context) -> None:
     for member in list(group.members):
         member.leave()
     expect_committed(context, group.id, offsets)
-    commit(context, group.id, {(group.topic, 0): 0})  # as a tool resets the offsets of a stopped application
+    context.eventually(lambda: commit(context, group.id, {(group.topic, 0): 0}))  # as a tool resets the offsets of a stopped application
     group.add()
     settle(group)
     expect_committed(context, group.id, {**offsets, (group.topic, 0): 0}, connection="restart")
@@ -129,7 +128,7 @@ def fencing(context: Context) -> None:
         context.expect_error(gone.heartbeat(), *STALE)
         context.expect_error(gone.call("sync_group", generation_id=old, member_id=gone.id, protocol_type="consumer", protocol_name=gone.protocol), *STALE)
         expect_committed(context, group.id, {partition: offset})
-    stay(context, [current], HEARTBEAT_SECONDS)
+    expect_stable(context, [current])
 
 
 @GROUPS.scenario("a rebalance waits for a busy member and its commit", "Each rebalance assigns partitions twice, or makes consumers repeat records.")
@@ -156,7 +155,7 @@ def expiry(context: Context) -> None:
     survivor, crashed = group.add(), group.add(session_ms=SHORT_SESSION_MS)
     settle(group)
     group.members.remove(crashed)
-    stay(context, [survivor], 1)
+    expect_stable(context, [survivor], 1)
     expect_rebalance(group)
     context.expect_error(crashed.heartbeat(), *STALE)
 
@@ -167,10 +166,13 @@ def heartbeats(context: Context) -> None:
     groups = [Group(context, topic) for _ in context.every_version("heartbeat")]
     members = [group.add(session_ms=10_000) for group in groups]
     settle(*groups)
-    context.client.close()  # membership does not depend on a connection
-    stay(context, members, members[0].session_ms / 1000 + 1)
     for member in members:
         member.commit({(topic, 0): 1})
+    context.client.close()  # membership does not depend on a connection
+    expect_stable(context, members, members[0].session_ms / 1000 + 1)
+    for member in members:
+        member.commit({(topic, 1): 2})
+        expect_committed(context, member.group.id, {(topic, 0): 1, (topic, 1): 2})
 
 
 @GROUPS.scenario("a member can ask for a rebalance", "New subscriptions and partitions are never assigned, and cooperative rebalancing does not finish.")
@@ -217,14 +219,14 @@ def static_members(context: Context) -> None:
     partition = create_topic(context, 2), 0
     groups = [Group(context, partition[0]) for _ in context.every_version(*STATIC_VERSIONS, lowest=STATIC_VERSIONS)]
     for group in groups:
-        group.add(instance_id="first")
-        group.add(instance_id="second")
+        group.add(instance_id="first", session_ms=DEFAULT_SESSION_MS)
+        group.add(instance_id="second", session_ms=DEFAULT_SESSION_MS)
     settle(*groups)
     for group in groups:
         generation = group.plan["generation_id"]
         for old in list(group.members):
             group.members.remove(old)
-            new = group.add(instance_id=old.instance_id)
+            new = group.add(instance_id=old.instance_id, session_ms=old.session_ms)
             settle(group)
             context.expect("generation_id", new.generation, generation)
             new.commit({partition: 1})
@@ -240,9 +242,7 @@ def static_members(context: Context) -> None:
                  optional_apis=("describe_groups",))
 def description(context: Context) -> None:
     def described() -> Fields:
-        own: Fields
-        own, = context.ok("describe_groups", groups=[group.id])["groups"]
-        return own
+        return only(context.ok("describe_groups", groups=[group.id])["groups"])
 
     group = settled_group(context, 2)
     for _ in context.every_version("describe_groups"):
@@ -263,9 +263,9 @@ def listing(context: Context) -> None:
     stopped = Group(context, active.topic)
     commit(context, stopped.id, {(active.topic, 0): 1})
 
-    def expect_listed(expected: dict[str, str], **filters: list[str]) -> None:
-        stay(context, active.members, 0.001)
-        own = [each for each in context.ok("list_groups", node=None, connection=None, **filters)["groups"] if each["group_id"].startswith(context.prefix)]
+    def expect_listed(expected: dict[str, str], states: tuple[str, ...] = ()) -> None:
+        expect_stable(context, active.members)
+        own = [each for each in context.ok("list_groups", states_filter=list(states))["groups"] if each["group_id"].startswith(context.prefix)]
         context.expect("groups", sorted(each["group_id"] for each in own), sorted(expected))
         for each in own:
             context.expect("group_state", each.get("group_state", expected[each["group_id"]]), expected[each["group_id"]])
@@ -275,7 +275,7 @@ def listing(context: Context) -> None:
     for _ in context.every_version("list_groups"):
         context.eventually(lambda: expect_listed({active.id: "Stable", stopped.id: "Empty"}))
         if context.client.version_of("list_groups") >= 4:
-            expect_listed({active.id: "Stable"}, states_filter=["Stable"])
+            expect_listed({active.id: "Stable"}, states=("Stable",))
 
 
 @GROUPS.scenario("only a stopped group can be deleted", "A running application loses its offsets, or a deleted group keeps them.",
@@ -291,7 +291,7 @@ def deletion(context: Context) -> None:
         context.expect("results", {each["group_id"]: errors_in(each) for each in results}, {active.id: ["NON_EMPTY_GROUP"], stopped.id: []})
         expect_committed(context, stopped.id, {partition: NO_OFFSET})
         expect_committed(context, active.id, {partition: 1})
-        stay(context, active.members, 0.001)
+        expect_stable(context, active.members)
     active.members[0].leave()
     context.eventually(lambda: context.ok("delete_groups", groups_names=[active.id]))
     expect_committed(context, active.id, {partition: NO_OFFSET})

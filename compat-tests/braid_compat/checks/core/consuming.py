@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import itertools
 import time
 
 from braid_compat.checks.context import Context, errors_in
@@ -18,6 +19,8 @@ from braid_compat.checks.partitions import (
     expect_logs,
     expect_records,
     fetch_body,
+    fetch_each,
+    leader_of,
     list_offset,
     list_offsets,
     some_records,
@@ -32,12 +35,12 @@ from braid_compat.protocol.records import Record, decode_batches, now_ms
 from braid_compat.results import CORE
 
 CONSUMING = Feature("consuming", CORE)
-MAX_TIMESTAMP = -3
+MAX_TIMESTAMP, MAX_TIMESTAMP_VERSION = -3, 7
 IDLE_WAIT_MS = 200
 
 
 def fetch(context: Context, partition: Partition, offset: int, committed: bool = False, **others: int) -> Fields:
-    return partitions_of("fetch", context.ok("fetch", **fetch_body({partition: offset}, committed, **others)))[partition]
+    return fetch_each(context, {partition: offset}, committed, **others)[partition]
 
 
 def filled_partition(context: Context) -> tuple[Partition, list[Record]]:
@@ -60,13 +63,14 @@ def any_offset(context: Context) -> None:
 def bounds(context: Context) -> None:
     empty, (filled, written) = (create_topic(context), 0), filled_partition(context)
     for _ in context.every_version("fetch", "list_offsets"):
-        for partition, end, committed in ((each, end, committed) for each, end in ((empty, 0), (filled, len(written))) for committed in (False, True)):
+        for (partition, end), committed in itertools.product(((empty, 0), (filled, len(written))), (False, True)):
             context.expect("the earliest offset", list_offset(context, partition, EARLIEST, committed)["offset"], 0)
             context.expect("the latest offset", list_offset(context, partition, LATEST, committed)["offset"], end)
             for offset in {0, end}:
                 fetched = fetch(context, partition, offset, committed, max_wait_ms=0)
                 context.expect("high_watermark", fetched["high_watermark"], end)
-                context.require(fetched["last_stable_offset"] in (end, end if committed else -1), "last_stable_offset", fetched["last_stable_offset"], str(end))
+                stable = fetched["last_stable_offset"]
+                context.require(stable == end or (stable == -1 and not committed), "last_stable_offset", stable, str(end))
                 context.require(fetched.get("log_start_offset", 0) in (0, -1), "log_start_offset", fetched.get("log_start_offset"), "0, or -1 for unknown")
                 replica = fetched.get("preferred_read_replica", -1)
                 context.require(replica == -1 or replica in context.cluster.brokers, "preferred_read_replica", replica, "none, or a broker")
@@ -88,11 +92,15 @@ def out_of_range(context: Context) -> None:
     lost, healthy = create_partitions(context, 2)
     written = write_each(context, {lost: some_records(2), healthy: some_records(2)})
     expect_logs(context, written)
+
+    def is_refused(offset: int) -> None:
+        results = partitions_of("fetch", context.call("fetch", **fetch_body({lost: offset, healthy: 0})))
+        context.expect_error(results.get(lost, {}), "OFFSET_OUT_OF_RANGE")
+        context.expect("errors of another partition of the request", errors_in(results.get(healthy, {})), [])
+
     for _ in context.every_version("fetch"):
-        for offset in (3, 1 << 40):
-            results = partitions_of("fetch", context.call("fetch", **fetch_body({lost: offset, healthy: 0})))
-            context.expect_error(results[lost], "OFFSET_OUT_OF_RANGE")
-            context.expect("errors of another partition of the request", errors_in(results[healthy]), [])
+        context.eventually(lambda: is_refused(3))
+        context.eventually(lambda: is_refused(1 << 40))
     expect_logs(context, written)
 
 
@@ -127,14 +135,16 @@ def idle_fetch(context: Context) -> None:
 def woken_fetch(context: Context) -> None:
     partitions = create_partitions(context, 2)
     ends, wait_ms = dict.fromkeys(partitions, 0), context.timeout_ms * 2 // 3
-    leaders = context.client.topic(partitions[0][0]).leaders
     for number, _ in enumerate(context.every_version("fetch")):
         partition = partitions[number % 2]
-        body = fetch_body({each: end for each, end in ends.items() if leaders[each[1]] == leaders[partition[1]]}, number % 3 == 0, max_wait_ms=wait_ms)
-        begin, receive = time.monotonic(), context.send("fetch", connection="consumer", **body)
+        offsets = {each: end for each, end in ends.items() if leader_of(context, each) == leader_of(context, partition)}
+        body = fetch_body(offsets, committed=number % 3 == 0, max_wait_ms=wait_ms)
+        begin, receive = time.monotonic(), context.send("fetch", connection="consumer", rack_id="braid-compat", **body)
         context.pause(0.05)
         written = write(context, partition, some_records(2))
-        records, _ = consumed(partitions_of("fetch", receive())[partition], ends[partition])
+        context.expect("errors", errors_in(response := receive()), [])
+        fetched = partitions_of("fetch", response).get(partition)
+        records = consumed(fetched, ends[partition])[0] if fetched else []
         waited_ms = round((time.monotonic() - begin) * 1000)
         context.require(waited_ms < wait_ms * 0.9, "milliseconds until the response", waited_ms, "far fewer than max_wait_ms")
         expect_records(context, records, written[:len(records)])  # a broker may end the wait early
@@ -146,9 +156,8 @@ def woken_fetch(context: Context) -> None:
 @CONSUMING.scenario("responses keep the order of their requests", "A client takes a response for that of another request, and disconnects.")
 def response_order(context: Context) -> None:
     partition, written = filled_partition(context)
-    leader = context.client.topic(partition[0]).leaders[0]
     idle = context.send("fetch", **fetch_body({partition: len(written)}, max_wait_ms=IDLE_WAIT_MS))
-    described = context.send("metadata", node=leader, topics=[{"name": partition[0]}], allow_auto_topic_creation=False)
+    described = context.send("metadata", node=leader_of(context, partition), topics=[{"name": partition[0]}], allow_auto_topic_creation=False)
     busy = context.send("fetch", **fetch_body({partition: 0}))
     for receive in (idle, described, busy):
         context.expect("errors", errors_in(receive()), [])
@@ -196,7 +205,9 @@ def by_timestamp(context: Context) -> None:
         expect_found(0, times[0], times[0] + 1, times[2], times[4], times[4] + 1, times[-1], times[-1] + 1)
     for codec in usable_codecs(context):
         expect_found(*append(codec))
-    for _ in context.every_version("list_offsets", lowest={"list_offsets": 7}) if context.client.version_of("list_offsets") >= 7 else ():
+    if context.client.version_of("list_offsets") < MAX_TIMESTAMP_VERSION:
+        return
+    for _ in context.every_version("list_offsets", lowest={"list_offsets": MAX_TIMESTAMP_VERSION}):
         found = list_offset(context, partition, MAX_TIMESTAMP)
         context.expect("offset and timestamp", (found["offset"], found["timestamp"]), (written[-1].offset, written[-1].timestamp))
 

@@ -6,7 +6,7 @@ import dataclasses
 from collections.abc import Mapping, Sequence
 
 from braid_compat.checks.context import Context, errors_in
-from braid_compat.checks.partitions import Partition, by_topic, consumed, expect_records, fetch_body
+from braid_compat.checks.partitions import Partition, by_topic, consumed, expect_records, fetch_body, leader_of
 from braid_compat.client.routing import polls
 from braid_compat.client.topics import partitions_of
 from braid_compat.protocol.records import Record
@@ -36,7 +36,7 @@ class SessionConsumer:
         """Polls until it has as many records as are expected, which must be these."""
         delivered: dict[Partition, list[Record]] = {partition: [] for partition in self.positions}
         for _ in polls(self._context.cluster.timeout):
-            for node in sorted({self._leader(partition) for partition in self.positions}):
+            for node in sorted({leader_of(self._context, partition) for partition in self.positions}):
                 for partition, records in self._fetch(node).items():
                     delivered[partition] += records
             if sum(map(len, delivered.values())) >= sum(map(len, expected.values())):
@@ -49,17 +49,15 @@ class SessionConsumer:
             if session.id:
                 self._context.ask("fetch", node=node, **fetch_body({}, max_wait_ms=0, session_id=session.id, session_epoch=FINAL_EPOCH))
 
-    def _leader(self, partition: Partition) -> int:
-        return self._context.client.topic(partition[0]).leaders[partition[1]]
-
     def _fetch(self, node: int) -> dict[Partition, list[Record]]:
         context, session = self._context, self._sessions.pop(node, Session())
-        wanted = {partition: position for partition, position in self.positions.items() if self._leader(partition) == node}
+        wanted = {partition: position for partition, position in self.positions.items() if leader_of(context, partition) == node}
         changed = {partition: position for partition, position in wanted.items() if session.offsets.get(partition) != position}
         dropped = by_topic({partition: None for partition in session.offsets if partition not in wanted})
         response = context.ask("fetch", node=node, **fetch_body(changed, max_wait_ms=WAIT_MS, session_id=session.id, session_epoch=session.epoch),
                                forgotten_topics_data=[{"topic": name, "partitions": [index for index, _ in own]} for name, own in dropped.items()])
-        if session.id and errors_in(response) in SESSION_LOST:
+        is_throttled = response["throttle_time_ms"] and not response["responses"]
+        if is_throttled or (session.id and errors_in(response) in SESSION_LOST):  # the next request is a full one
             return {}
         context.expect("errors", errors_in(response), [])
         results = partitions_of("fetch", response)

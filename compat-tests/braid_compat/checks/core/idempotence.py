@@ -51,8 +51,9 @@ class Log:
 
 
 class Producer:
-    def __init__(self, context: Context, node: int | None = None, **previous: int) -> None:
-        response = context.ok("init_producer_id", node=node, transactional_id=None, transaction_timeout_ms=NO_TIMEOUT, connection=None, **previous)
+    def __init__(self, context: Context, node: int | None = None, producer_id: int = -1, producer_epoch: int = -1) -> None:
+        response = context.ok("init_producer_id", node=node, transaction_timeout_ms=NO_TIMEOUT, transactional_id=None, producer_id=producer_id,
+                              producer_epoch=producer_epoch)
         self.id, self.epoch = response["producer_id"], response["producer_epoch"]
         context.require(min(self.id, self.epoch) >= 0, "producer_id and producer_epoch", (self.id, self.epoch), "none that is negative")
         self.sequences: dict[Partition, int] = {}

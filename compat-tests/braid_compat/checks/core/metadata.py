@@ -12,6 +12,7 @@ from braid_compat.protocol.schemas import API_KEYS, api_named
 from braid_compat.results import CORE
 
 METADATA = Feature("metadata", CORE)
+GREETING: Fields = SOFTWARE
 # No producer or classic consumer works without these.
 REQUIRED_APIS = """api_versions fetch find_coordinator heartbeat init_producer_id join_group leave_group list_offsets metadata offset_commit offset_fetch
                    produce sync_group""".split()
@@ -42,7 +43,7 @@ def expect_topic(context: Context, described: Fields, partition_count: int) -> N
 @METADATA.scenario("every broker lists the versions that clients need", "Clients cannot connect, or choose versions that the broker does not serve.")
 def versions(context: Context) -> None:
     for node in context.cluster.brokers:
-        lists = [{each["api_key"]: (each["min_version"], each["max_version"]) for each in context.ok("api_versions", node=node, **SOFTWARE)["api_keys"]}
+        lists = [{each["api_key"]: (each["min_version"], each["max_version"]) for each in context.ok("api_versions", node=node, **GREETING)["api_keys"]}
                  for _ in context.every_version("api_versions")]
         context.expect("APIs that are missing", [api for api in REQUIRED_APIS if not all(API_KEYS[api] in each for each in lists)], [])
         for api in REQUIRED_APIS:
@@ -56,8 +57,8 @@ def newer_client(context: Context) -> None:
         context.leave_out("the broker has the newest version of ApiVersions")
         return
     with context.in_versions({"api_versions": newest + 1}):
-        context.expect_error(context.ask("api_versions", **SOFTWARE), "UNSUPPORTED_VERSION")
-    context.ok("api_versions", **SOFTWARE)
+        context.expect_error(context.ask("api_versions", **GREETING), "UNSUPPORTED_VERSION")
+    context.ok("api_versions", **GREETING)
 
 
 @METADATA.scenario("all brokers describe the same cluster", "Clients connect to wrong addresses, or cannot find the controller.")

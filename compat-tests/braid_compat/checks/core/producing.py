@@ -103,6 +103,7 @@ def long_run(context: Context) -> None:
     for _ in range(110):
         written += write_pipelined(context, partition, [some_records(1 + number % 2) for number in range(10)], len(written))
     expect_log(context, partition, written)
+    context.client.close()
     expect_log(context, partition, written, partition_bytes=400)
 
 

@@ -38,10 +38,10 @@ def with_headers() -> list[Record]:
 
 
 def with_timestamps() -> list[Record]:
-    """The newest is of now, so that retention keeps the batch. The differences need up to 41 bits."""
+    """The newest is recent, so that retention keeps the batch. The differences need up to 41 bits."""
     now = now_ms()
     return [dataclasses.replace(record, timestamp=time) for record, time in
-            zip(some_records(8), (now - 5000, now - 4999, now - 4999, now - 60_000, now, now - 400 * DAY_MS, 0, now - 1))]
+            zip(some_records(8), (now - 5000, now - 4999, now - 4999, now - 60_000, now + 5000, now - 400 * DAY_MS, 0, now - 1))]
 
 
 def of_every_shape() -> list[Record]:

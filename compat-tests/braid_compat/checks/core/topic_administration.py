@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from braid_compat.checks.context import Context, errors_in
+from braid_compat.checks.context import Context, errors_in, only
 from braid_compat.checks.core.samples import noise
+from braid_compat.checks.offsets import commit, expect_committed, new_group_id
 from braid_compat.checks.partitions import expect_end, expect_log, expect_logs, produce, produce_body, read, some_records, write, write_each
 from braid_compat.checks.scenario import Feature
 from braid_compat.checks.topics import await_topic, create_topic, describe_topic, new_topic, require_deletion
@@ -75,9 +76,7 @@ def alter(context: Context, api: str, name: str, changes: Mapping[str, object], 
     """The value None deletes a key."""
     configs = [{"name": key, "value": None if value is None else str(value),
                 **({"config_operation": DELETE if value is None else SET} if api == "incremental_alter_configs" else {})} for key, value in changes.items()]
-    result: Fields
-    result, = context.call(api, resources=[{"resource_type": TOPIC, "resource_name": name, "configs": configs}], validate_only=validate_only)["responses"]
-    return result
+    return only(context.call(api, resources=[{"resource_type": TOPIC, "resource_name": name, "configs": configs}], validate_only=validate_only)["responses"])
 
 
 @ADMINISTRATION.scenario("a created topic has the partitions that were asked for", "Applications cannot create their topics, or get other ones.")
@@ -98,6 +97,22 @@ def creation(context: Context) -> None:
             expect_configs(context, name, {RETENTION: WEEK_MS + count})
 
 
+@ADMINISTRATION.scenario("dozens of topics are handled in one request", "Applications with many topics miss some of them, or mix them up.")
+def many_topics(context: Context) -> None:
+    chosen = [context.name("topic") for _ in range(24)]
+    expect_success(context, create(context, *(new_topic(context, name) for name in chosen)))
+    for name in chosen:
+        await_topic(context, name, 1)
+    described = context.ok("metadata", topics=[{"name": name} for name in chosen], allow_auto_topic_creation=False)["topics"]
+    context.expect("topics", sorted(each["name"] for each in described), sorted(chosen))
+    expect_logs(context, write_each(context, {(name, 0): some_records(1) for name in chosen}))
+    group, offsets = new_group_id(context), {(name, 0): number for number, name in enumerate(chosen)}
+    commit(context, group, offsets)
+    expect_committed(context, group, offsets)
+    context.expect("errors", errors_in(delete(context, *chosen)), [])
+    expect_gone(context, *chosen)
+
+
 @ADMINISTRATION.scenario("a topic can take the broker's defaults", "Applications that leave partitions and replicas to the broker cannot create topics.")
 def defaults(context: Context) -> None:
     context.require_version("create_topics", 4)
@@ -114,7 +129,7 @@ def names(context: Context) -> None:
         expect_usable(context, name, 1)
 
 
-@ADMINISTRATION.scenario("creating a topic twice is refused and harmless", "An application that creates its topics at each start fails, or loses their records.")
+@ADMINISTRATION.scenario("creating a topic twice is refused and harmless", "An application that creates its topics at each start fails or loses records.")
 def duplicate(context: Context) -> None:
     name = create_topic(context)
     written, count = write(context, (name, 0), some_records(2)), len(context.client.topic(name).leaders)
