@@ -19,7 +19,8 @@ from braid_compat.strict.tables import table_rows
 HARMLESS_DIFFERENCES = ExpectedDifferences(HERE / "harmless_differences.tsv")
 # The keys of a broker that decide what a client may send, or what becomes of its topics, groups and transactions.
 BROKER_KEYS_FOR_CLIENTS = (
-    "auto.create.topics.enable", "compression.*", "default.replication.factor", "delete.topic.enable", "group.*.ms", "group.*max.size",
+    "auto.create.topics.enable", "compression.*", "default.replication.factor", "delete.topic.enable", "group.*heartbeat.interval.ms",
+    "group.*session.timeout.ms", "group.consumer.max.size", "group.initial.rebalance.delay.ms", "group.max.size",
     "log.cleanup.policy", "log.message.timestamp.*", "log.retention.bytes", "log.retention.hours", "log.retention.minutes", "log.retention.ms",
     "log.segment.bytes", "message.max.bytes", "min.insync.replicas", "num.partitions", "offset.metadata.max.bytes", "offsets.retention.minutes",
     "producer.id.expiration.ms", "transaction.max.timeout.ms", "transaction.partition.verification.enable", "transactional.id.expiration.ms",
