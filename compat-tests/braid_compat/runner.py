@@ -80,11 +80,12 @@ class Runner:
                 on_result(results[scenario.name])
         finally:
             left = "" if self._cluster.is_temporary else leftovers(self._cluster, self._cluster.prefix)
-        self.is_complete = not left and not self._is_lost and self._cluster.unanswered.keys().isdisjoint(cleanup.DELETIONS)
+        harmful = "" if self._cluster.is_disposable else left  # its scenarios may leave what even Kafka cannot delete
+        self.is_complete = not harmful and not self._is_lost and self._cluster.unanswered.keys().isdisjoint(cleanup.DELETIONS)
         ordered = [results.get(each.name) or self._labelled(each, Result(each.name, each.feature, INTERRUPTED)) for each in chosen]
         sizes = {level: {name: len(each.checks) for name, each in running.all_features().items() if each.level == level} for level in (CORE, FEATURES)}
         return Run(target, self._cluster.prefix, time.monotonic() - begin, ordered, self._notices(ordered) + [left] * bool(left), sizes, target, date,
-                   is_lost=self._is_lost, problem=self._problem(ordered, left))
+                   is_lost=self._is_lost, problem=self._problem(ordered, harmful))
 
     def _notices(self, results: list[Result]) -> list[str]:
         notices = ["A broker stopped responding during the run, so some differences may have no other cause."] * self._is_lost
