@@ -37,6 +37,7 @@ class Member:
         self.context, self.group, self.fields = context, group, fields
         self.id, self.epoch = new_member_id(), 0
         self.owned: set[Partition] = set()  # for a streams member, the subtopologies and partitions of its active tasks
+        self.reported: set[Partition] = set()  # what it owned at its last heartbeat; the broker cannot know that it has given up any of these
         self.response: Fields = {}
         self.sent: Fields = {}  # the last value of each field
 
@@ -63,7 +64,7 @@ class Member:
         session_ms = int(self.context.cluster.facts.get(f"group.{self.api.partition('_')[0]}.session.timeout.ms") or REBALANCE_MS)
         interval_ms = response["heartbeat_interval_ms"]
         self.context.require(0 < interval_ms < session_ms, "heartbeat_interval_ms", interval_ms, "a time within the session timeout")
-        self.epoch = response["member_epoch"]
+        self.epoch, self.reported = response["member_epoch"], self.owned
         self.take_assignment(response)
 
     def leave(self, epoch: int = LEAVE) -> None:
@@ -88,7 +89,7 @@ def beat_until(members: Sequence[Member], verify: Callable[[], None]) -> None:
     for _ in polls(context.cluster.timeout + ASSIGNMENT_DELAY_SECONDS):
         for member in members:
             member.beat()
-            others = [other.owned for other in members if other is not member and member.is_exclusive]
+            others = [other.owned | other.reported for other in members if other is not member and member.is_exclusive]
             context.expect("partitions with two owners", member.owned & set().union(*others), set())
         try:
             return verify()

@@ -88,6 +88,7 @@ def acquisition(context: Context) -> None:
     settle([first, second], [partition])
     records = write(context, partition, some_records(3))
     first.expect(records)
+    context.expect("records that another consumer has acquired", second.fetch(), [])
     expect_nothing_older(second)
     first.close(verdict_on(records[:1]))
     second.expect(records[1:], delivery_count=None)  # brokers differ in whether closing counts as an attempt
