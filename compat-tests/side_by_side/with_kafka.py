@@ -33,7 +33,9 @@ from braid_compat.strict.steps import Step
 from braid_compat.temporary_broker import SETTINGS
 from harness import fetched
 from harness.cluster import Cluster
+from harness.cluster_admin import Admin
 from harness.products import LAYOUT_AND_LOOPS, Braid, Kafka, Product
+from harness.server_process import wait_until
 from random_members import walk_of
 from random_steps import steps_of
 
@@ -57,7 +59,9 @@ def started(product: Product, name: str, nodes: int = 1) -> Iterator[ClusterInfo
     folder, is_single = FOLDER / f"{product.name}-{name}", nodes == 1
     settings = {**SETTINGS, "log.dirs": folder / "broker-1/node-1/data"} if is_single else PRODUCTION  # the recordings have a path that ends like this
     with Cluster(nodes, settings, etcd_members=int(not is_single), product=product, first_id=1 if is_single else 2, directory=folder) as cluster:
-        yield discover([("127.0.0.1", cluster.brokers[min(cluster.brokers)].port)], Security(), TIMEOUT_SECONDS, is_temporary=is_single)
+        port = cluster.brokers[min(cluster.brokers)].port
+        wait_until(lambda: len(Admin(port).metadata()["brokers"]) == nodes, "the first broker to know the others")
+        yield discover([("127.0.0.1", port)], Security(), TIMEOUT_SECONDS, is_temporary=is_single)
 
 
 def responses_of(cluster: ClusterInfo, scenario: catalog.Scenario) -> list[Any] | str:
