@@ -6,21 +6,22 @@ import unittest
 
 from braid_compat.client.security import BadSettings, load_security
 from braid_compat.temporary_broker import SETTINGS
-from command_case import CODECS, SHORT, CommandCase, only
+from command_case import CODECS, FULL, SHORT, CommandCase, only
 from harness import broker as braid
 from harness.certificates import AUTHORITY, Identity, properties_file
 from harness.schema_client import call
 from harness.secure_broker import AUTHORIZER, PASSWORD, PLAIN_MODULE, SCRAM_MODULE, TRUST, SecureBroker
 from harness.server_process import reserve_port
 
-TOPIC = 2
-ALL, READ, WRITE, CREATE, DELETE, DESCRIBE_CONFIGS = 2, 3, 4, 5, 6, 10  # the operations of ACLs
+TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID = 2, 3, 4, 5  # the resource types of ACLs
+ALL, READ, WRITE, CREATE, DELETE, DESCRIBE, DESCRIBE_CONFIGS = 2, 3, 4, 5, 6, 8, 10  # the operations of ACLs
 BOB = {"sasl.mechanism": "PLAIN", "sasl.jaas.config": f'{PLAIN_MODULE} username="bob" password="hush-bob";'}
 
 
-def allow(broker, *operations):
-    """Lets bob do this with the topics of every run."""
-    right = {"resource_type": TOPIC, "resource_name": "braid-compat-", "resource_pattern_type": 4, "principal": "User:bob", "host": "*", "permission_type": 3}
+def allow(broker, *operations, kind=TOPIC):
+    """Lets bob do this with the cluster, or with the resources of every run."""
+    name, pattern_type = ("kafka-cluster", 3) if kind == CLUSTER else ("braid-compat-", 4)
+    right = {"resource_type": kind, "resource_name": name, "resource_pattern_type": pattern_type, "principal": "User:bob", "host": "*", "permission_type": 3}
     created = call(broker.ports["PLAINTEXT"], "create_acls", 3, {"creations": [{**right, "operation": each} for each in operations]})
     assert {each["error_code"] for each in created["results"]} == {0}, created
 
@@ -64,6 +65,17 @@ class SecuredBroker(CommandCase):
         self.assertIn("the core was not run", self.first_line)
         self.assertIn("TOPIC_AUTHORIZATION_FAILED", self.done.stdout)
         self.assertIn(CODECS, self.junit_cases("error"))
+
+    @unittest.skipUnless(FULL, "it runs the core and the features")
+    def test_the_rights_that_the_guide_names_are_enough(self):
+        with SecureBroker(SETTINGS | AUTHORIZER | {"super.users": "User:ANONYMOUS"}) as broker:
+            for kind in (TOPIC, GROUP, TRANSACTIONAL_ID):
+                allow(broker, ALL, kind=kind)
+            allow(broker, DESCRIBE, DESCRIBE_CONFIGS, kind=CLUSTER)
+            self.log_in(broker, "SASL_PLAINTEXT", BOB)
+        self.assertEqual(self.saved["verdicts"]["core"], "passes")
+        self.assertEqual({name: verdict for name, verdict in self.saved["verdicts"]["features"].items() if verdict != "passes"},
+                         {"ACLs": "not run", "quotas": "not run", "SCRAM users": "not run", "admin tools": "partly run"})
 
     def test_a_user_who_may_not_delete_topics_creates_none(self):
         """A broker reports a missing topic before it checks the Delete right, so deleting one does not show the lack."""

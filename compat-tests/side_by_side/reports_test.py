@@ -21,16 +21,17 @@ OLD = {"target": "old:9092", "prefix": "braid-compat-0123abcd-", "seconds": 1.0,
                       "verdict": "differs", "fails": True}]}
 
 
-def result(level, feature, number, outcome, text="closed"):
+def result(level, feature, number, outcome, text, is_informational):
     """The outcome is a letter: passes, fails, differs for information, absent, or not run."""
     finding = Finding(1, "produce", 9, {"name": text}, None, text, [text], [FieldDifference("response", "an offset", text, DIFFERS, "", "")])
-    return Result(f"{feature} {number}", feature, text * (outcome == "n"), level, "Nothing is written.", text * (outcome == "a"), outcome == "i",
-                  findings=[finding] * (outcome in "fi"))
+    return Result(f"{feature} {number}", feature, text * (outcome == "n"), level, "Nothing is written.", text * (outcome == "a"),
+                  level == STRICT and is_informational, findings=[finding] * (outcome in "fi"))
 
 
 def run_of(core="pp", transactions="pp", acls="p", strict="", label="Mine", text="closed", **others):
     parts = ((CORE, "records", core), (FEATURES, "transactions", transactions), (FEATURES, "ACLs", acls), (STRICT, "topics", strict))
-    results = [result(level, feature, number, outcome, text) for level, feature, outcomes in parts for number, outcome in enumerate(outcomes)]
+    results = [result(level, feature, number, outcome, text, "i" in strict)
+               for level, feature, outcomes in parts for number, outcome in enumerate(outcomes)]
     return Run("host:9092", "braid-compat-0123abcd-", 1.0, results, [], SIZES, label, "2027-01-02T03:04:05Z", **others)
 
 
@@ -95,6 +96,14 @@ class Comparisons(unittest.TestCase):
         data = comparison.as_json()
         self.assertEqual((data["core"], data["features"]["ACLs"], data["strict"]["differs"], data["warnings"]),
                          (["passes", "fails"], ["passes", "not supported"], [1, None], []))
+
+    def test_a_step_that_was_left_out_is_shown_beside_the_verdict(self):
+        run = run_of()
+        run.results[-1].left_out = {"no listener has SCRAM": 1}
+        self.assertRegex(reports.as_text(run), r"^.*ACLs. Some steps were left out in: ACLs.\n\nleft out in ACLs: no listener has SCRAM\n")
+        comparison = Comparison([self.saved("a", run), self.saved("b", run_of(label="B"))])
+        for shown in (comparison.as_text(), comparison.as_html()):
+            self.assertIn("left out in ACLs on Mine: no listener has SCRAM", shown)
 
     def test_a_result_of_the_previous_release_has_only_the_strict_level(self):
         data = Comparison([self.saved("a", run_of()), self.saved("b", OLD)]).as_json()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import collections
 import dataclasses
 import pathlib
 from collections.abc import Iterator, Sequence
@@ -11,7 +12,7 @@ from braid_compat.reports import saved
 from braid_compat.reports.markup import card, element, folded, page, table
 from braid_compat.reports.text import aligned
 from braid_compat.reports.wording import CHECK_COLUMNS, STRICT_COLUMNS, printable
-from braid_compat.results import CORE, DIFFERS, NOT_RUN, STRICT
+from braid_compat.results import CORE, DIFFERS, NOT_RUN, SAME, STRICT
 
 TITLE = "Compatibility with Apache Kafka"
 STRICT_NOTE = "The strict level compares every response with that of Apache Kafka 4.4, also for requests that no client library sends. It is for information."
@@ -34,7 +35,7 @@ class Comparison:
                      for name, each in self._differing.items()]
         return {"results": [{name: getattr(run, name) for name in fields} for run in self._runs], "core": [run.core for run in self._runs],
                 "core_parts": _by_name([run.core_parts for run in self._runs]), "features": _by_name([run.features for run in self._runs]),
-                "strict": self._strict_counts(), "differing_scenarios": scenarios, "warnings": self.warnings()}
+                "strict": self._strict_counts(), "differing_scenarios": scenarios, "left_out": self._left_out_steps(), "warnings": self.warnings()}
 
     def as_text(self) -> str:
         rows = [row for part in (self._overview(), *self._details().values()) for row in (*part, [""] * len(part[0]))]
@@ -42,7 +43,7 @@ class Comparison:
         for name, each in self._failures().items():
             failing = ", ".join(label for label, verdict in zip(self._labels, self._verdicts(name)) if verdict == DIFFERS)
             lines += [f"fails on {failing}: {name} ({each.feature})", f"  impact: {each.impact}"]
-        return "\n".join(map(printable, lines)).rstrip()
+        return "\n".join(map(printable, lines + self._left_out_steps())).rstrip()
 
     def as_html(self) -> str:
         return page(TITLE, self._page_parts())
@@ -60,6 +61,15 @@ class Comparison:
     def _failures(self) -> dict[str, saved.SavedScenario]:
         """Of the core and then of the features."""
         return dict(sorted(((name, each) for name, each in self._differing.items() if each.level != STRICT), key=lambda item: item[1].level != CORE))
+
+    def _left_out_steps(self) -> list[str]:
+        """They limit what "passes" means."""
+        labels: dict[tuple[str, str], dict[str, None]] = collections.defaultdict(dict)
+        for run in self._runs:
+            for each in (each for each in run.scenarios.values() if each.level != STRICT and each.verdict == SAME):
+                for reason in each.left_out:
+                    labels[each.feature, reason][run.label] = None
+        return [f"left out in {feature} on {', '.join(own)}: {reason}" for (feature, reason), own in labels.items()]
 
     def _strict_counts(self) -> dict[str, list[int | None]]:
         """None for a run without the strict level."""
@@ -83,6 +93,8 @@ class Comparison:
         yield element("p", "The core is what ordinary producers, consumers and topic administration need. The rows below it are optional features.", "muted")
         yield from (element("p", warning, "notice") for warning in self.warnings())
         yield card(table(self._overview(), "matrix overview"))
+        if steps := self._left_out_steps():
+            yield folded("Steps that were left out", (element("p", step) for step in steps))
         if failures := self._failures():
             rows = [[name, *(CHECK_COLUMNS.get(verdict, verdict) for verdict in self._verdicts(name)), each.feature, each.impact]
                     for name, each in failures.items()]

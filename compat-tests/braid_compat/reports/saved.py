@@ -22,6 +22,7 @@ class SavedScenario:
     feature: str
     verdict: str
     impact: str
+    left_out: list[str]  # the reasons
 
 
 @dataclasses.dataclass(frozen=True)
@@ -49,7 +50,7 @@ def _scenario(values: Any) -> SavedScenario:
     level, verdict = _field(values, "level", str, STRICT), _field(values, "verdict", str)
     if level not in LEVELS or verdict not in VERDICTS:
         raise ValueError(f"the level '{level}' or the verdict '{verdict}' is unknown")
-    return SavedScenario(level, _field(values, "feature", str), verdict, _field(values, "impact", str, ""))
+    return SavedScenario(level, _field(values, "feature", str), verdict, _field(values, "impact", str, ""), list(_field(values, "left_out", dict, {})))
 
 
 def _run(values: Any) -> SavedRun:

@@ -71,7 +71,8 @@ def _known(results: list[Result]) -> Iterator[str]:
 def as_text(run: Run) -> str:
     """The summary is the first line. It is also the last one if the first has probably left the screen."""
     checks, strict = [each for each in run.results if each.level != STRICT], run.of_level(STRICT)
-    blocks = [[wording.summary(run)], list(_differences(checks)), list(_omissions(checks))]
+    left_out = (f"left out in {feature}: {reason}" for feature, reason in wording.left_out_steps(run))
+    blocks = [[wording.summary(run)], list(_differences(checks)), [*_omissions(checks), *left_out]]
     blocks += [aligned(wording.check_table(run, level), 2) for level in (CORE, FEATURES) if run.of_level(level)]
     if strict:
         heading = [] if run.judges_strict else [wording.strict_sentence(run)]

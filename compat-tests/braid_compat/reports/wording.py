@@ -116,10 +116,16 @@ def _feature_sentences(run: Run) -> list[str]:
     return [f"Features {heading}: {', '.join(names[verdict])}." for verdict, heading in FEATURE_HEADINGS.items() if verdict in names]
 
 
+def left_out_steps(run: Run) -> list[tuple[str, str]]:
+    """The feature and the reason of each step that a passing scenario of the core or of a feature could not take on this cluster."""
+    return list(dict.fromkeys((each.feature, reason) for each in run.results if each.level != STRICT and each.verdict == SAME for reason in each.left_out))
+
+
 def summary_sentences(run: Run) -> list[str]:
     """The strict level is among them only if it affects the exit code."""
-    return [f"{run.label}{' (selected scenarios only)' * run.is_selection}: {_core_sentence(run)}", *_feature_sentences(run),
-            *([strict_sentence(run)] if run.judges_strict else []), *([run.problem] if run.problem else [])]
+    reduced = ", ".join(dict.fromkeys(feature for feature, _ in left_out_steps(run) if feature in run.sizes[FEATURES]))
+    others = (reduced and f"Some steps were left out in: {reduced}.", strict_sentence(run) if run.judges_strict else "", run.problem)
+    return [f"{run.label}{' (selected scenarios only)' * run.is_selection}: {_core_sentence(run)}", *_feature_sentences(run), *filter(None, others)]
 
 
 def summary(run: Run) -> str:
