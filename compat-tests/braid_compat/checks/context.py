@@ -177,7 +177,7 @@ class Context:
         """Yields until each of the APIs has been sent in all versions that the broker offers, the oldest together and the newest together.
         `lowest` leaves out the versions that cannot express the scenario, but never the broker's newest."""
         for api in apis:
-            self.client.version_of(api)
+            self._begin(api, {})
         offered = {api: self.cluster.shared_versions(api) for api in apis}
         chosen = {api: [each for each in versions if each >= (lowest or {}).get(api, 0)] or versions[-1:] for api, versions in offered.items()}
         rounds = max(map(len, chosen.values()))
@@ -196,7 +196,7 @@ class Context:
 
     def require_version(self, api: str, lowest: int) -> None:
         """Raises NotSupported on a broker whose versions are too old to express the scenario."""
-        if self.client.version_of(api) < lowest:
+        if self._begin(api, {}).version < lowest:
             raise NotSupported(f"the broker does not list version {lowest} of {api}")
 
     def _begin(self, api: str, body: Fields) -> Exchange:

@@ -49,6 +49,7 @@ class Group:
         self.members: list[Member] = []  # that are running; remove one to simulate its crash
         self.plan: Fields = {}  # the last JoinGroup response from which a leader has computed assignments
         self.assignments: dict[str, bytes] = {}  # of that leader, by Member.identity
+        self._planned = context.last  # the exchange that a failure of the plan is reported with
 
     def add(self, protocols: Sequence[str] = ("range",), instance_id: str | None = None, session_ms: int = SESSION_MS) -> Member:
         """The member joins in the next settle()."""
@@ -60,7 +61,7 @@ class Group:
         """No two assignments are equal. Each repeats the member's metadata, so it is large if that is."""
         indexes, members = sorted(self.context.client.topic(self.topic).leaders), joined["members"]
         shares = [assignment(self.topic, indexes[at::len(members)], b"%d:" % joined["generation_id"] + each["metadata"]) for at, each in enumerate(members)]
-        self.plan, self.assignments = joined, {_identity(each): share for each, share in zip(members, shares)}
+        self._planned, self.plan, self.assignments = self.context.last, joined, {_identity(each): share for each, share in zip(members, shares)}
         return [{"member_id": each["member_id"], "assignment": share} for each, share in zip(members, shares)]
 
     def obstacle(self) -> str:
@@ -75,10 +76,12 @@ class Group:
         expect, listed = self.context.expect, {_identity(each): each["metadata"] for each in self.plan.get("members", [])}
         expect("number of distinct member ids", len({each.id for each in self.members}), len(self.members))
         for member in self.members:
+            self.context.last = self._planned
             expect("generation for which a leader has assigned", self.plan.get("generation_id"), member.generation)
             expect("protocol of a member, beside the leader's", member.protocol, self.plan["protocol_name"])
             self.context.require(member.protocol in member.protocols, "protocol", member.protocol, "one that every member supports")
             expect("a member's metadata, as the leader got it", listed.get(member.identity), member.metadata(member.protocol))
+            self.context.last = member.exchange
             expect("a member's assignment", member.assignment, self.assignments[member.identity])
 
 
@@ -96,6 +99,7 @@ class Member:
         self.user_data = (instance_id or self._connection).encode() + b"\0\xff"  # a change takes effect with join()
         self.state, self.id, self.generation, self.protocol, self.is_leader, self.assignment = NEW, "", -1, "", False, b""
         self._poll: Callable[[], Fields | None] = lambda: None
+        self.exchange = group.context.last  # its last JoinGroup or SyncGroup, for the report of a failure
 
     @property
     def identity(self) -> str:
@@ -147,7 +151,7 @@ class Member:
             self._sync(response)
         else:
             self._expect_protocol(response)
-            self.state, self.assignment = STABLE, response["assignment"]
+            self.state, self.assignment, self.exchange = STABLE, response["assignment"], self._context.last
         return True
 
     def _recover(self, response: Fields) -> None:
@@ -190,6 +194,7 @@ class Member:
     def _start(self, state: str, api: str, **body: Any) -> None:
         with self._context.in_versions(self.group.versions):
             self.state, self._poll = state, self._context.start(api, self._connection, group_id=self.group.id, **body)
+        self.exchange = self._context.last
 
 
 def settle(*groups: Group) -> None:
@@ -201,7 +206,9 @@ def settle(*groups: Group) -> None:
         obstacle = next(filter(None, (group.obstacle() for group in groups)), "")
         if not is_busy and not obstacle:
             break
-        context.require(time.monotonic() < deadline, "the rebalance", obstacle or "another one begins", "its end")
+        if time.monotonic() > deadline:
+            context.last = next((each.exchange for each in members if each.state != STABLE), context.last)
+            raise Failure("the rebalance", obstacle or "another one begins", "its end")
         context.pause(0 if is_busy else STEP_SECONDS)
     for group in groups:
         group.verify()

@@ -38,20 +38,19 @@ def create_topic(context: Context, partitions: int = 1, configs: Mapping[str, ob
     with context.set_up("creating a topic"):
         if context.cluster.shared_versions("create_topics"):
             context.ok("create_topics", topics=[new_topic(context, name, partitions, configs)], timeout_ms=context.timeout_ms)
+            await_topic(context, name, partitions)
         else:
-            partitions = _auto_create(context, name, partitions, configs)
-        await_topic(context, name, partitions)
+            _auto_create(context, name, partitions, configs)
     return name
 
 
-def _auto_create(context: Context, name: str, partitions: int, configs: Mapping[str, object] | None) -> int:
-    """Returns the number of partitions, which may be higher than asked for."""
+def _auto_create(context: Context, name: str, partitions: int, configs: Mapping[str, object] | None) -> None:
+    """The topic may get more partitions than were asked for."""
     if configs:
         raise NotRun("a topic cannot be configured without CreateTopics")
-    described, = context.ok("metadata", topics=[{"name": name}], allow_auto_topic_creation=True)["topics"]
-    if len(described["partitions"]) < partitions:
+    context.ok("metadata", topics=[{"name": name}], allow_auto_topic_creation=True)
+    if len(context.client.topic(name).leaders) < partitions:
         raise NotRun(f"a topic with {partitions} partitions cannot be created without CreateTopics")
-    return len(described["partitions"])
 
 
 def create_partitions(context: Context, count: int, configs: Mapping[str, object] | None = None) -> list[Partition]:

@@ -36,7 +36,7 @@ from braid_compat.results import CORE
 
 CONSUMING = Feature("consuming", CORE)
 MAX_TIMESTAMP, MAX_TIMESTAMP_VERSION = -3, 7
-IDLE_WAIT_MS = 200
+IDLE_WAIT_MS = 400
 
 
 def fetch(context: Context, partition: Partition, offset: int, committed: bool = False, **others: int) -> Fields:
@@ -115,6 +115,20 @@ def small_limits(context: Context) -> None:
         expect_logs(context, written, partition_bytes=6000, max_bytes=9000)  # the limits fall inside a later batch
 
 
+@CONSUMING.scenario("a fetch response keeps to its size limits", "A consumer that is far behind runs out of memory, or refuses the response.")
+def size_limits(context: Context) -> None:
+    """Each partition may exceed a limit by one batch, which is more than Kafka allows itself."""
+    partitions, batch_bytes = create_partitions(context, 2), 2000
+    for _ in range(8):
+        write_each(context, {each: [Record(None, noise(batch_bytes - 100))] for each in partitions})
+    leaders = context.client.topic(partitions[0][0]).leaders
+    offsets = {each: 0 for each in partitions if leaders[each[1]] == leaders[0]}  # the limits apply to each broker
+    for _ in context.every_version("fetch"):
+        for body in (fetch_body(offsets, partition_bytes=batch_bytes), fetch_body(offsets, max_bytes=batch_bytes)):
+            sizes = [len(each["records"] or b"") for each in partitions_of("fetch", context.ok("fetch", **body)).values()]
+            context.require(max(sizes, default=0) <= 2 * batch_bytes, "bytes of each partition", sizes, f"at most {2 * batch_bytes}")
+
+
 @CONSUMING.scenario("an idle fetch waits, and then returns", "Idle consumers poll in a busy loop, or time out.")
 def idle_fetch(context: Context) -> None:
     partition, written = filled_partition(context)
@@ -124,7 +138,7 @@ def idle_fetch(context: Context) -> None:
         fetched = fetch(context, partition, len(written), max_wait_ms=IDLE_WAIT_MS)
         waited_ms = round((time.monotonic() - begin) * 1000)
         expect_records(context, consumed(fetched, len(written))[0], [])
-        context.require(waited_ms >= IDLE_WAIT_MS / 4, "milliseconds until the response", waited_ms, f"about {IDLE_WAIT_MS}")
+        context.require(waited_ms >= IDLE_WAIT_MS / 2, "milliseconds until the response", waited_ms, f"about {IDLE_WAIT_MS}")
 
     for _ in context.every_version("fetch"):
         context.eventually(waits, seconds=1)
@@ -178,6 +192,8 @@ def sessions(context: Context) -> None:
         consumer.expect({second: written[second]})
         consumer.positions |= {first: paused_at, second: written[second][1].offset}
         consumer.expect({first: written[first], second: written[second][1:]})
+        consumer.close()
+        consumer.expect(write_each(context, {third: some_records(1)}))  # as after an eviction, it uses sessions that the broker no longer has
         consumer.close()
         ends = consumer.positions
 

@@ -25,7 +25,7 @@ WEEK_MS = 604_800_000
 
 def create(context: Context, *topics: Fields, validate_only: bool = False) -> dict[str, Fields]:
     """The results by name."""
-    context.client.version_of("create_topics")  # its absence is a failure, even where topics could not be deleted either
+    context.require_version("create_topics", 0)  # its absence is a failure, even where topics could not be deleted either
     require_deletion(context, "topics")
     results = context.call("create_topics", topics=list(topics), timeout_ms=context.timeout_ms, validate_only=validate_only)["topics"]
     context.expect("topics", sorted(each["name"] for each in results), sorted(each["name"] for each in topics))
