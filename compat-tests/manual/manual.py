@@ -30,6 +30,7 @@ EXEMPTIONS = (
     Exemption("docs/operations/upgrading.md", ".*sudo ", "it changes the machine; installation/systemd_service.py runs it in a guest"),
     Exemption("docs/operations/kubernetes.md", "", "it needs Kubernetes; installation/kubernetes_guest.py and chart_test.py run them"),
     Exemption("docs/internals/inspecting.md", "", "inspect/inspect_test.py runs them on the fixed directory that their output shows"),
+    Exemption("docs/guides/compatibility_suite.md", "(pip install|braid-compat) ", "it needs a package registry; side_by_side/pip_test.py runs them"),
     Exemption("docs/guides/migrating.md", "connect-mirror-maker.sh ", "it needs Apache Kafka; mirror/kafka_test.py runs it with the page's file"),
     Exemption("", "braid compare .*--kafka-home", "it warms up a JVM for minutes; compare/kafka_column_test.py runs a short form"),
     Exemption("", "braid compare .*--like", "it needs a cluster with traffic; compare/like_test.py runs it on one"),

@@ -40,7 +40,7 @@ REPLACEMENTS = {"/var/lib/braid": "{}/data", "/etc/braid": "{}", "/mnt/nvme": "{
                 "broker1:9092,broker2:9092": "127.0.0.1:9092,127.0.0.1:9093"}
 # Options that keep a benchmark short. Each is added unless the command has it.
 SHORTER = {"braid bench": ("--seconds 0.2", "--warm-up 0"), "braid compare": ("--seconds 0.05", "--rounds 1", "--partitions 2", "--cases bulk"),
-           "braid compat": ("--only 'members cooperate'",)}
+           "braid compat(?! --compare)": ("--only 'every codec*'",)}
 # These replace the values of a published measurement, which takes many minutes and needs an idle machine.
 SHORTER_COMPARISON = {"--rounds": "1", "--steady-seconds": "0.3", "--site-rate": "16"}
 # Commands that run until Ctrl-C, and what they print once they work. Each gets a terminal of its own.
@@ -134,7 +134,7 @@ class Reader:
             for option, value in SHORTER_COMPARISON.items():
                 line = re.sub(rf"{option} \S+", f"{option} {value}", line)
         for command, options in SHORTER.items():
-            line = line.replace(command, " ".join([command, *(option for option in options if option.split()[0] not in line)]))
+            line = re.sub(command, " ".join([r"\g<0>", *(option for option in options if option.split()[0] not in line)]), line)
         return line
 
     def type_block(self, block: manual.Block) -> None:
