@@ -11,7 +11,7 @@ braid_python_test(side_by_side.options options_test.py)
 braid_python_test(side_by_side.reports reports_test.py)
 braid_python_test(side_by_side.safety safety_test.py SYSTEM_PYTHON)
 braid_python_test(side_by_side.command_with_slow_cases command_test.py SYSTEM_PYTHON FULL TIMEOUT 900 ENV BRAID_FULL=1)
-braid_python_test(side_by_side.the_rights_of_the_guide connection_test.py SYSTEM_PYTHON FULL TIMEOUT 900 ENV BRAID_FULL=1 ARGS -k rights_that_the_guide)
+braid_python_test(side_by_side.connection_with_slow_cases connection_test.py SYSTEM_PYTHON FULL TIMEOUT 900 ENV BRAID_FULL=1)
 braid_python_test(side_by_side.every_scenario_beside_foreign_resources safety_test.py SYSTEM_PYTHON FULL TIMEOUT 1200 ENV BRAID_FULL=1)
 braid_python_test(side_by_side.installs_with_pip pip_test.py FULL)
 # RHEL 9 and Amazon Linux 2023 have this version.

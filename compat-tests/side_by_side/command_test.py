@@ -1,4 +1,4 @@
-"""The verdicts and the exit codes of `braid compat`, on brokers that work and on faulty ones."""
+"""The verdicts and the exit codes of `braid compat`, on brokers that work and on faulty ones. BRAID_FULL adds the slow cases."""
 
 import json
 import os
@@ -79,6 +79,7 @@ class FaultyBroker(CommandCase):
         self.compat(self.server, *only(COMMITS), expected=10)
         self.assertIn("the core was not run. Features that fail: transactions.", self.first_line)
 
+    @unittest.skipUnless(FULL, "it needs two runs")
     def test_an_absent_feature_fails_only_a_run_that_has_nothing_else(self):
         self.start_behind_proxy(**{"group.coordinator.rebalance.protocols": "classic"})
         self.compat(self.server, "--level=features", *only("KIP-848 groups"), expected=1)
@@ -86,10 +87,11 @@ class FaultyBroker(CommandCase):
         self.compat(self.server, "--level=features", *only("KIP-848 groups", CODECS))
         self.assertIn("Features not supported: KIP-848 groups.", self.first_line)
 
+    @unittest.skipUnless(FULL, "it waits for the timeout")
     def test_a_lost_broker_is_no_verdict(self):
         self.start_behind_proxy()
         self.proxy.spoil("produce", lambda response: self.broker.kill())
-        self.compat(self.server, "--timeout=3", *only(CODECS), expected=1)
+        self.compat(self.server, "--timeout=10", *only(CODECS), expected=1)
         self.assertIn("A broker stopped responding.", self.first_line)
 
     def test_a_run_ends_early_after_too_many_timeouts(self):
@@ -128,6 +130,7 @@ class TemporaryBroker(CommandCase):
         self.assertTrue(self.first_line.startswith("Braid: the core passes. Features that pass: "), self.first_line)
         self.assertEqual((results[DIFFERING]["verdict"], results[DIFFERING]["fails"]), ("differs", False))
 
+    @unittest.skipUnless(FULL, "it needs three runs")
     def test_results_are_compared(self):
         self.compat("--label=first", *only(SHORT))
         earlier = (self.out / "results.json").rename(self.out / "earlier.json")

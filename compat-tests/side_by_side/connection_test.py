@@ -1,4 +1,4 @@
-"""How `braid compat` logs in, what it does without a right, and how it explains a connection that fails."""
+"""How `braid compat` logs in, what it does without a right, and how it explains a connection that fails. BRAID_FULL adds the slow cases."""
 
 import codecs
 import socket
@@ -54,7 +54,7 @@ class SecuredBroker(CommandCase):
                  ("SASL_PLAINTEXT", "SASL_PLAINTEXT", "does not offer SCRAM-SHA-256; set sasl.mechanism to one of PLAIN"),
                  ("SSL", "SSL", "client certificate, set ssl.keystore.location"))
         with SecureBroker({"listener.name.ssl.ssl.client.auth": "required", "sasl.enabled.mechanisms": "PLAIN"}) as broker:
-            for listener, protocol, message in cases:
+            for listener, protocol, message in cases if FULL else cases[:1]:
                 with self.subTest(listener=listener, protocol=protocol):
                     self.log_in(broker, listener, BOB | {"security.protocol": protocol, "sasl.mechanism": "SCRAM-SHA-256"}, expected=1)
                     self.assertRegex(self.done.stderr, message)
@@ -113,6 +113,7 @@ class WrongAddress(CommandCase):
                 self.compat("-b", f"127.0.0.1:{port}", expected=1)
                 self.assertRegex(self.done.stderr, f"advertises {address}, .*{cause}.*; set its advertised.listeners")
 
+    @unittest.skipUnless(FULL, "it needs a broker of its own")
     def test_the_next_bootstrap_server_is_tried(self):
         closed = self.enterContext(socket.socket())
         closed.bind(("127.0.0.1", 0))
