@@ -43,7 +43,9 @@ def expect_topic(context: Context, described: Fields, partition_count: int) -> N
 @METADATA.scenario("every broker lists the versions that clients need", "Clients cannot connect, or choose versions that the broker does not serve.")
 def versions(context: Context) -> None:
     for node in context.cluster.brokers:
-        lists = [{each["api_key"]: (each["min_version"], each["max_version"]) for each in context.ok("api_versions", node=node, **GREETING)["api_keys"]}
+        cluster_id = context.ok("metadata", topics=[]).get("cluster_id")  # a client that knows it says whom it expects
+        greeting = {**GREETING, "cluster_id": cluster_id, "node_id": node if cluster_id else -1}
+        lists = [{each["api_key"]: (each["min_version"], each["max_version"]) for each in context.ok("api_versions", node=node, **greeting)["api_keys"]}
                  for _ in context.every_version("api_versions")]
         context.expect("APIs that are missing", [api for api in REQUIRED_APIS if not all(API_KEYS[api] in each for each in lists)], [])
         for api in REQUIRED_APIS:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from braid_compat.checks.context import Context, errors_in
+from braid_compat.checks.features.acls import READ
 from braid_compat.checks.features.offers import offered
 from braid_compat.checks.features.settings import described
 from braid_compat.checks.groups import Group, settle
@@ -20,6 +21,7 @@ from braid_compat.results import FEATURES, NotRun
 
 ADMIN_TOOLS = Feature("admin tools", FEATURES)
 RESOURCE_TYPES_VERSION = 1  # of ListConfigResources
+OPERATIONS_VERSION, OMITTED = 3, -1 << 31  # of DescribeGroups, and its value for rights that the broker does not list
 
 
 def served(context: Context, api: str, node: int | None = None, **body: Any) -> Fields:
@@ -76,6 +78,17 @@ def offset_deletion(context: Context) -> None:
     context.expect_error(context.call("offset_delete", group_id=active.id, topics=[{"name": kept[0], "partitions": [{"partition_index": kept[1]}]}]),
                          "GROUP_SUBSCRIBED_TO_TOPIC", "NON_EMPTY_GROUP")
     expect_committed(context, active.id, {kept: 3})
+
+
+@ADMIN_TOOLS.scenario("a group is described with the user's rights", "Tools fail to describe a group, or offer nothing to do with it.",
+                      optional_apis=("describe_groups",))
+def authorized_operations(context: Context) -> None:
+    context.require_version("describe_groups", OPERATIONS_VERSION)
+    partition, group = (create_topic(context), 0), new_group_id(context)
+    with context.set_up("committing an offset"):
+        commit(context, group, {partition: 0})
+    rights = context.ok("describe_groups", groups=[group], include_authorized_operations=True)["groups"][0]["authorized_operations"]
+    context.require(rights == OMITTED or rights & 1 << READ, "authorized_operations", rights, "rights that include Read, which has just been used")
 
 
 @ADMIN_TOOLS.scenario("DescribeProducers shows an idempotent producer", "Tools cannot find the producers of a partition.",

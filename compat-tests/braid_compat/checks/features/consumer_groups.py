@@ -10,12 +10,13 @@ from braid_compat.checks.features.members import LEAVE_FOR_A_WHILE, REBALANCE_MS
 from braid_compat.checks.features.offers import require_level
 from braid_compat.checks.offsets import entries_of, new_group_id
 from braid_compat.checks.scenario import Feature
-from braid_compat.checks.topics import await_topic, create_partitions
+from braid_compat.checks.topics import await_topic, create_partitions, create_topic
 from braid_compat.protocol.codec import Fields
 from braid_compat.results import FEATURES
 
 HEARTBEAT = "consumer_group_heartbeat"
 OWN_ID_VERSION = REGEX_VERSION = 1  # of the heartbeat
+BY_ID_VERSIONS = {"metadata": 12}
 MEMBER_EPOCH_VERSIONS = {"offset_commit": 9, "offset_fetch": 9}
 
 
@@ -69,6 +70,15 @@ def changes(context: Context) -> None:
     settle([member], [*new, (topic, 2)])
 
 
+@CONSUMER_GROUPS.scenario("a topic is found by its id", "librdkafka cannot find the topics of its assignment, and tools cannot describe a topic by id.")
+def topic_by_id(context: Context) -> None:
+    context.require_version("metadata", BY_ID_VERSIONS["metadata"])
+    name = create_topic(context, 2)
+    for _ in context.every_version("metadata", lowest=BY_ID_VERSIONS):
+        described, = context.ok("metadata", topics=[{"name": None, "topic_id": context.client.topic(name).id}], allow_auto_topic_creation=False)["topics"]
+        context.expect("name and number of partitions", (described["name"], len(described["partitions"])), (name, 2))
+
+
 @CONSUMER_GROUPS.scenario("a KIP-848 member subscribes to a pattern", "A consumer that subscribes to a SubscriptionPattern misses topics, or gets others.")
 def pattern(context: Context) -> None:
     context.require_version(HEARTBEAT, REGEX_VERSION)
@@ -113,12 +123,14 @@ def static_member(context: Context) -> None:
                           optional_apis=("consumer_group_describe", "list_groups", "delete_groups"))
 def administration(context: Context) -> None:
     partitions, group = create_partitions(context, 2), new_group_id(context)
-    consumers = [Consumer(context, group, partitions[0][0]) for _ in range(2)]
+    assignor = "range" if "range" in context.cluster.facts.get("group.consumer.assignors", "").lower() else None
+    consumers = [Consumer(context, group, partitions[0][0], server_assignor=assignor) for _ in range(2)]
     settle(consumers, partitions)
 
     def is_described() -> None:
         description = describe(context, "consumer_group_describe", group)
         context.expect("group_state", description["group_state"], "Stable")
+        context.expect("assignor_name", description["assignor_name"], assignor or description["assignor_name"])
         context.expect("members", {each["member_id"]: (each["member_epoch"], each["subscribed_topic_names"], assigned_in(each))
                                    for each in description["members"]}, {each.id: (each.epoch, [partitions[0][0]], each.owned) for each in consumers})
 

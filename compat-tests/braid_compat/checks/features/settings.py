@@ -10,7 +10,8 @@ SET = 0  # an operation of IncrementalAlterConfigs
 
 
 def described(context: Context, kind: int, name: str, keys: list[str] | None = None, node: int | None = None) -> dict[str, str | None]:
-    result, = context.ok("describe_configs", node=node, resources=[{"resource_type": kind, "resource_name": name, "configuration_keys": keys}])["results"]
+    resources = [{"resource_type": kind, "resource_name": name, "configuration_keys": keys}]
+    result, = context.ok("describe_configs", node=node, resources=resources, include_synonyms=True)["results"]
     return {each["name"]: each["value"] for each in result["configs"]}
 
 

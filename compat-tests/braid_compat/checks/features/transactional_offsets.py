@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from braid_compat.checks.context import Context
-from braid_compat.checks.features.transactional_producer import METADATA, Producer, all_versions, newest_versions
+from braid_compat.checks.features.transactional_producer import LEADER_EPOCH, METADATA, Producer, all_versions, newest_versions
 from braid_compat.checks.features.transactions import FENCED, TRANSACTIONS, History
 from braid_compat.checks.groups import Group, settle
 from braid_compat.checks.offsets import commit, expect_committed, fetch_committed, new_group_id
@@ -28,7 +28,7 @@ def atomic_offsets(context: Context) -> None:
     source, output, group, name = create_topic(context, 2), (create_topic(context), 0), new_group_id(context), context.name("producer")
     history = History(context)
     for number, versions in enumerate(all_versions(context), 1):
-        producer, offsets = Producer(context, name, versions), {(source, 0): 10 * number, (source, 1): 10 * number + 1}
+        producer, offsets = Producer(context, name, versions), {(source, 0): 10 * number, (source, 1): 10 * number + 1, output: number}
         history.committed(producer.write(output))
         producer.send_offsets(group, offsets)
         producer.commit()
@@ -37,7 +37,10 @@ def atomic_offsets(context: Context) -> None:
         producer.send_offsets(group, {partition: offset + 5 for partition, offset in offsets.items()})
         producer.abort()
         expect_outcome(context, group, offsets)
-        context.expect("metadata of the offsets", {each["metadata"] for each in fetch_committed(context, group, offsets).values()}, {METADATA})
+        for fetched in fetch_committed(context, group, offsets).values():
+            context.expect("metadata of an offset", fetched["metadata"], METADATA)
+            epoch = fetched.get("committed_leader_epoch", -1)
+            context.require(epoch in (LEADER_EPOCH, -1), "leader epoch of an offset", epoch, f"{LEADER_EPOCH} or none")
     history.verify()
 
 

@@ -15,6 +15,7 @@ from braid_compat.protocol.records import TRANSACTIONAL, Record, encode_batch
 Versions = dict[str, int]  # by API
 TIMEOUT_MS = 60_000  # the default of Kafka's producer
 METADATA = "stream time"  # Kafka Streams keeps its own state beside each offset
+LEADER_EPOCH = 0  # of the last record that was consumed
 # From these versions on, the broker adds partitions to the transaction itself, and each transaction has a new epoch (KIP-890).
 SECOND_PROTOCOL = {"produce": 12, "end_txn": 5, "txn_offset_commit": 5}
 FIRST_PROTOCOL = {"produce": range(3, 12), "end_txn": range(5), "txn_offset_commit": range(5), "add_partitions_to_txn": range(4),
@@ -90,7 +91,7 @@ class Producer:
     def try_send_offsets(self, group: str, offsets: Mapping[Partition, int], member_id: str = "", generation: int = -1) -> Fields:
         if self._adds_partitions and errors_in(response := self._call("add_offsets_to_txn", **self._identity(), group_id=group)):
             return response
-        return self._call("txn_offset_commit", **self._identity(), **commit_body(group, offsets, METADATA), member_id=member_id,
+        return self._call("txn_offset_commit", **self._identity(), **commit_body(group, offsets, METADATA, LEADER_EPOCH), member_id=member_id,
                           generation_id_or_member_epoch=generation)
 
     def commit(self, repeat: bool = False) -> None:

@@ -176,6 +176,7 @@ def fetch_session(context: Context) -> None:
 def retries(context: Context) -> None:
     partition, name, history = (create_topic(context), 0), context.name("producer"), History(context)
     for versions in newest_versions(context):
+        Producer(context, name, versions, int(context.cluster.facts.get("transaction.max.timeout.ms") or TIMEOUT_MS))  # Flink asks for a long timeout
         producer = Producer(context, name, versions)
         for _ in range(2):
             history.committed(producer.write(partition, repeat=True))
