@@ -16,7 +16,7 @@ from braid_compat.client.connection import NONE_YET, Unanswered
 from braid_compat.client.guard import Guard
 from braid_compat.client.routing import Client, polls
 from braid_compat.protocol.codec import Fields
-from braid_compat.protocol.errors import NOT_AUTHORIZED, REFUSED_BY_SETTING, codes_in, name_of
+from braid_compat.protocol.errors import NOT_AUTHORIZED, REFUSED_BY_SETTING, TRANSIENT, codes_in, name_of
 from braid_compat.results import Interrupted, NotRun
 
 Value = TypeVar("Value")
@@ -54,6 +54,11 @@ def only(entries: list[Fields]) -> Fields:
     if len(entries) != 1:
         raise Failure("number of entries", len(entries), 1)
     return entries[0]
+
+
+def lasting_errors_in(response: Fields) -> list[str]:
+    """Without those that a client overcomes by repeating the request, as after a change of leader."""
+    return sorted(name_of(code) for code in codes_in(response) - {0, *TRANSIENT})
 
 
 class Context:

@@ -6,7 +6,7 @@ import dataclasses
 import itertools
 import time
 
-from braid_compat.checks.context import Context, errors_in
+from braid_compat.checks.context import Context, errors_in, lasting_errors_in
 from braid_compat.checks.core.fetch_session import SessionConsumer
 from braid_compat.checks.core.samples import noise, usable_codecs
 from braid_compat.checks.partitions import (
@@ -156,7 +156,7 @@ def woken_fetch(context: Context) -> None:
         begin, receive = time.monotonic(), context.send("fetch", connection="consumer", rack_id="braid-compat", **body)
         context.pause(0.05)
         written = write(context, partition, some_records(2))
-        context.expect("errors", errors_in(response := receive()), [])
+        context.expect("errors", lasting_errors_in(response := receive()), [])
         fetched = partitions_of("fetch", response).get(partition)
         records = consumed(fetched, ends[partition])[0] if fetched else []
         waited_ms = round((time.monotonic() - begin) * 1000)
@@ -174,7 +174,7 @@ def response_order(context: Context) -> None:
     described = context.send("metadata", node=leader_of(context, partition), topics=[{"name": partition[0]}], allow_auto_topic_creation=False)
     busy = context.send("fetch", **fetch_body({partition: 0}))
     for receive in (idle, described, busy):
-        context.expect("errors", errors_in(receive()), [])
+        context.expect("errors", lasting_errors_in(receive()), [])
 
 
 @CONSUMING.scenario("incremental fetches deliver every record once", "The Java consumer, which uses fetch sessions, misses or repeats records.")

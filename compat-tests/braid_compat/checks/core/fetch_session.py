@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Mapping, Sequence
 
-from braid_compat.checks.context import Context, errors_in
+from braid_compat.checks.context import Context, errors_in, lasting_errors_in
 from braid_compat.checks.partitions import Partition, by_topic, consumed, expect_records, fetch_body, leader_of
 from braid_compat.client.routing import polls
 from braid_compat.client.topics import partitions_of
@@ -59,7 +59,11 @@ class SessionConsumer:
         is_throttled = response["throttle_time_ms"] and not response["responses"]
         if is_throttled or (session.id and errors_in(response) in SESSION_LOST):  # the next request is a full one
             return {}
-        context.expect("errors", errors_in(response), [])
+        context.expect("errors", lasting_errors_in(response), [])
+        if errors_in(response):  # a leader may have moved
+            for topic, _ in wanted:
+                context.client.forget(topic)
+            return {}
         results = partitions_of("fetch", response)
         is_valid = set(results) <= set(wanted) if session.id else set(results) == set(wanted)
         context.require(is_valid, "partitions", set(results), "only those of the session, and all of them in its first response")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 
-from braid_compat.checks.context import Context, errors_in
+from braid_compat.checks.context import Context, errors_in, lasting_errors_in
 from braid_compat.checks.core.samples import of_every_shape, usable_codecs
 from braid_compat.checks.partitions import Partition, at_offsets, expect_log, expect_logs, produce, produce_body, some_records, write
 from braid_compat.checks.scenario import Feature
@@ -99,8 +99,10 @@ def in_flight(context: Context) -> None:
     for size in (1, 2, 300):
         window = [producer.batch(log, some_records(size + number)) for number in range(IN_FLIGHT)]
         due = [context.send("produce", **produce_body(context, {log.partition: sent.data})) for sent in window]
-        for sent, receive in zip(window, due):
-            log.expect_stored(sent, partitions_of("produce", receive())[log.partition])
+        is_repeated = False  # after a transient error, a producer sends that batch and the later ones again
+        for sent, result in zip(window, [partitions_of("produce", receive())[log.partition] for receive in due]):
+            is_repeated |= errors_in(result) != lasting_errors_in(result)
+            log.expect_stored(sent, None if is_repeated else result)
         log.expect_stored(other.batch(log, some_records(1)))
         for sent in window:
             log.expect_duplicate(sent, connection="after a reconnect")

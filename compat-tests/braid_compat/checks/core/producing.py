@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from braid_compat.checks.context import Context, errors_in
+from braid_compat.checks.context import Context, errors_in, lasting_errors_in
 from braid_compat.checks.core.samples import noise, with_headers
 from braid_compat.checks.partitions import (
     EARLIEST,
@@ -35,13 +35,26 @@ def expect_acknowledged(context: Context, response: Fields, partition: Partition
     context.expect("base_offset", partitions_of("produce", response)[partition]["base_offset"], offset)
 
 
-def write_pipelined(context: Context, partition: Partition, batches: list[list[Record]], first: int, acks: int = -1) -> list[Record]:
-    """Sends all before it reads the first response. They must get the offsets from `first` on."""
-    due = [context.send("produce", **produce_body(context, {partition: encode_batch(records)}, acks)) for records in batches]
-    written: list[Record] = []
+def write_at_once(context: Context, partition: Partition, batches: list[list[Record]], acks: int = -1, has_one_connection: bool = True) -> list[Record]:
+    """Sends all before it reads the first response, and returns the records with their acknowledged offsets.
+    A batch that gets a transient error is written again, and so comes last."""
+    due = [context.send("produce", connection=None if has_one_connection else f"producer {number}",
+                        **produce_body(context, {partition: encode_batch(records)}, acks)) for number, records in enumerate(batches)]
+    written, refused = [], []
     for records, receive in zip(batches, due):
-        expect_acknowledged(context, receive(), partition, first + len(written))
-        written += at_offsets(records, first + len(written))
+        context.expect("errors", lasting_errors_in(response := receive()), [])
+        if errors_in(response):
+            refused.append(records)
+        else:
+            written += at_offsets(records, partitions_of("produce", response)[partition]["base_offset"])
+    return written + [each for records in refused for each in write(context, partition, records)]
+
+
+def write_pipelined(context: Context, partition: Partition, batches: list[list[Record]], first: int, acks: int = -1) -> list[Record]:
+    """The records must get the offsets from `first` on."""
+    written = write_at_once(context, partition, batches, acks)
+    for offset, record in enumerate(written, first):
+        context.expect("acknowledged offset", record.offset, offset)
     return written
 
 
@@ -86,13 +99,7 @@ def concurrent_producers(context: Context) -> None:
     partition = create_topic(context), 0
     written = write(context, partition, some_records(1))
     for _ in range(5):
-        batches = [some_records(1 + number % 3) for number in range(12)]
-        due = [context.send("produce", connection=f"producer {number}", **produce_body(context, {partition: encode_batch(records)}))
-               for number, records in enumerate(batches)]
-        for records, receive in zip(batches, due):
-            response = receive()
-            context.expect("errors", errors_in(response), [])
-            written += at_offsets(records, partitions_of("produce", response)[partition]["base_offset"])
+        written += write_at_once(context, partition, [some_records(1 + number % 3) for number in range(12)], has_one_connection=False)
     expect_log(context, partition, sorted(written, key=lambda record: record.offset))
 
 
