@@ -57,7 +57,7 @@ class Call:
         header_end = CLIENT_ID_AT + 2 + max(id_length, 0)
         self._correlation_id, self._client_id = frame[4:CLIENT_ID_AT], frame[CLIENT_ID_AT:header_end]
         self._body = frame[header_end + len(_header_tags(self.api, self.version, REQUEST)):]
-        self._received: bytes | None = None  # the body of the broker's response
+        self._received = b""  # the body of the broker's response, unless a fault has replaced it
         self.number = 0  # among the calls of this API, from 1
         self.memory: dict[Any, Any] = {}  # shared by all calls of one Rewriter
 
@@ -81,7 +81,7 @@ class Call:
 
     @response.setter
     def response(self, values: Fields) -> None:
-        self._response = values
+        self._response, self._received = values, b""
 
     def ask(self, api: str, version: int, body: Fields) -> Fields:
         """Sends a request of the proxy's own on the same connection."""

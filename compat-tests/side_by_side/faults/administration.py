@@ -8,74 +8,74 @@ from proxied_call import Call
 ALLOW, LITERAL = 3, 3
 
 
-@fault("topics", "delete_topics", "A topic that is deleted and created again still has its old records.")
+@fault("deleted topic is gone", "delete_topics", "A topic that is deleted and created again still has its old records.")
 def does_not_delete_topics(call: Call) -> None:
     call.response = {"responses": call.request.get("topics") or [{"name": name} for name in call.request["topic_names"]]}
 
 
-@fault("topics", "create_partitions", "A topic cannot be scaled out.")
+@fault("added partitions work", "create_partitions", "A topic cannot be scaled out.")
 def does_not_add_partitions(call: Call) -> None:
     call.request["validate_only"] = True
 
 
-@fault("topics", "create_topics", "Every topic has one partition, so only one consumer of a group works.")
+@fault("partitions that were asked for", "create_topics", "Every topic has one partition, so only one consumer of a group works.")
 def ignores_the_number_of_partitions(call: Call) -> None:
     edit(call.request, "num_partitions", lambda count: min(count, 1))
 
 
-@fault("topics", "create_topics", "A dry run creates topics.")
+@fault("validated topic", "create_topics", "A dry run creates topics.")
 def ignores_validate_only(call: Call) -> None:
     call.request["validate_only"] = False
 
 
-@fault("topics", "create_topics", "An application that creates its topics at each start fails at the second.")
+@fault("creating a topic twice", "create_topics", "An application that creates its topics at each start fails at the second.")
 def reports_an_existing_topic_as_invalid(call: Call) -> None:
     edit(call.response, "error_code", lambda code: CODES["INVALID_REQUEST"] if code == CODES["TOPIC_ALREADY_EXISTS"] else code)
 
 
-@fault("topics", "metadata", "A consumer with a pattern finds no topics.")
+@fault("list of all topics", "metadata", "A consumer with a pattern finds no topics.")
 def lists_no_topics(call: Call) -> None:
     if call.request["topics"] is None:
         call.response["topics"] = []
 
 
-@fault("topics", "metadata", "A check whether a topic exists creates it.")
+@fault("reported as unknown", "metadata", "A check whether a topic exists creates it.")
 def creates_topics_unasked(call: Call) -> None:
     put(call.request, "allow_auto_topic_creation", True)
 
 
-@fault("topics", "metadata", "A client takes a missing topic for one without partitions, and never creates it.")
+@fault("reported as unknown", "metadata", "A client takes a missing topic for one without partitions, and never creates it.")
 def hides_that_a_topic_is_missing(call: Call) -> None:
     hide_errors(call.response, "UNKNOWN_TOPIC_OR_PARTITION")
 
 
-@fault("configuration", "create_topics", "Topics have the default retention instead of their own.")
+@fault("partitions that were asked for", "create_topics", "Topics have the default retention instead of their own.")
 def drops_the_configuration_of_new_topics(call: Call) -> None:
     put(call.request, "configs", [])
 
 
-@fault("configuration", "incremental_alter_configs", "kafka-configs.sh changes nothing.")
+@fault("changed setting is described", "incremental_alter_configs", "kafka-configs.sh changes nothing.")
 def ignores_incremental_changes(call: Call) -> None:
     call.request["validate_only"] = True
 
 
-@fault("configuration", "alter_configs", "Tools that use AlterConfigs change nothing.")
+@fault("changed setting is described", "alter_configs", "Tools that use AlterConfigs change nothing.")
 def ignores_replaced_configuration(call: Call) -> None:
     call.request["validate_only"] = True
 
 
-@fault("configuration", "incremental_alter_configs", "Changing one key resets the topic's retention.")
+@fault("leaves other settings alone", "incremental_alter_configs", "Changing one key resets the topic's retention.")
 def resets_the_other_keys(call: Call) -> None:
     if not call.request["validate_only"]:
         call.ask("alter_configs", 2, {"resources": [{**each, "configs": []} for each in call.request["resources"]]})
 
 
-@fault("configuration", CONFIG_APIS, "A topic's max.message.bytes has no effect.")
+@fault("max.message.bytes decides", CONFIG_APIS, "A topic's max.message.bytes has no effect.")
 def ignores_the_size_limit_of_a_topic(call: Call) -> None:
     override_config(call, "max.message.bytes", "1048588")
 
 
-@fault("deleting records", "delete_records", "Kafka Streams' repartition topics grow forever, and erased records stay readable.")
+@fault("DeleteRecords removes", "delete_records", "Kafka Streams' repartition topics grow forever, and erased records stay readable.")
 def does_not_delete_records(call: Call) -> None:
     offsets = [each["offset"] for each in having(call.request, "offset")]
     acknowledge(call)
@@ -83,7 +83,7 @@ def does_not_delete_records(call: Call) -> None:
         each["low_watermark"] = offset
 
 
-@fault("deleting records", "delete_records", "Records that were not yet processed are deleted.")
+@fault("DeleteRecords removes", "delete_records", "Records that were not yet processed are deleted.")
 def deletes_all_records(call: Call) -> None:
     offsets = [each["offset"] for each in having(call.request, "offset")]
     put(call.request, "offset", -1)
@@ -91,13 +91,13 @@ def deletes_all_records(call: Call) -> None:
         each["low_watermark"] = each["low_watermark"] if offset < 0 else offset
 
 
-@fault("compaction", "create_topics", "Changelogs grow forever, and deleted keys stay readable.")
+@fault("compaction keeps", "create_topics", "Changelogs grow forever, and deleted keys stay readable.")
 def never_compacts(call: Call) -> None:
     delay = {"name": "min.compaction.lag.ms", "value": "86400000"}
     edit(call.request, "configs", lambda configs: [*(each for each in configs if "compaction.lag" not in each["name"]), delay])
 
 
-@fault("compaction", "fetch", "A table that is restored from a compacted topic lacks keys.")
+@fault("compaction keeps", "fetch", "A table that is restored from a compacted topic lacks keys.")
 def loses_records_in_compaction(call: Call) -> None:
     def without_survivor(batches: list[bytes]) -> list[bytes]:
         """A batch that begins after the position, or has fewer records than offsets, shows that the cleaner has run."""
@@ -110,55 +110,55 @@ def loses_records_in_compaction(call: Call) -> None:
     edit_batch_list(call.response, without_survivor)
 
 
-@fault("retention", CONFIG_APIS, "Expired records stay, and the disk fills.")
+@fault("retention removes", CONFIG_APIS, "Expired records stay, and the disk fills.")
 def ignores_the_retention_time(call: Call) -> None:
     override_config(call, "retention.ms", "-1")
 
 
-@fault("retention", CONFIG_APIS, "Records are deleted before their time.")
+@fault("retention removes", CONFIG_APIS, "Records are deleted before their time.")
 def deletes_records_early(call: Call) -> None:
     override_config(call, "retention.ms", "1")
 
 
-@fault("acls", "create_acls", "A user who was granted a right does not have it.")
+@fault("ACLs are created", "create_acls", "A user who was granted a right does not have it.")
 def drops_acls(call: Call) -> None:
     call.response = {"results": [{} for _ in call.request["creations"]]}
 
 
-@fault("acls", "create_acls", "A rule that denies access grants it.")
+@fault("ACLs are created", "create_acls", "A rule that denies access grants it.")
 def stores_deny_as_allow(call: Call) -> None:
     put(call.request, "permission_type", ALLOW)
 
 
-@fault("acls", "create_acls", "A right for a prefix applies to no topic.")
+@fault("ACLs are created", "create_acls", "A right for a prefix applies to no topic.")
 def stores_prefixes_as_literal_names(call: Call) -> None:
     put(call.request, "resource_pattern_type", LITERAL)
 
 
-@fault("acls", "delete_acls", "A revoked right stays.")
+@fault("ACLs are created", "delete_acls", "A revoked right stays.")
 def does_not_delete_acls(call: Call) -> None:
     fields = ("resource_type", "resource_name", "pattern_type", "principal", "host", "operation", "permission_type")
     deleted = [acl for result in call.response["filter_results"] for acl in result["matching_acls"]]
     call.ask("create_acls", 3, {"creations": [{name.replace("pattern", "resource_pattern"): acl[name] for name in fields} for acl in deleted]})
 
 
-@fault("quotas", "alter_client_quotas", "A client that was given a quota is not limited.")
+@fault("quotas are set", "alter_client_quotas", "A client that was given a quota is not limited.")
 def drops_quotas(call: Call) -> None:
     call.request["validate_only"] = True
 
 
-@fault("quotas", "alter_client_quotas", "A client stays limited after its quota was removed.")
+@fault("quotas are set", "alter_client_quotas", "A client stays limited after its quota was removed.")
 def does_not_remove_quotas(call: Call) -> None:
     call.request["validate_only"] |= any(each["remove"] for each in having(call.request, "remove"))
 
 
-@fault("scram users", "alter_user_scram_credentials", "A new user cannot log in.")
+@fault("SCRAM credentials are set", "alter_user_scram_credentials", "A new user cannot log in.")
 def drops_scram_users(call: Call) -> None:
     if call.request["upsertions"]:
         call.response = {"results": [{"user": name} for name in {each["name"] for each in having(call.request, "name")}]}
 
 
-@fault("scram users", "alter_user_scram_credentials", "A deleted user can still log in.")
+@fault("SCRAM credentials are set", "alter_user_scram_credentials", "A deleted user can still log in.")
 def does_not_delete_scram_users(call: Call) -> None:
     if call.request["deletions"]:
         call.response = {"results": [{"user": name} for name in {each["name"] for each in having(call.request, "name")}]}

@@ -2,11 +2,12 @@
 
 from braid_compat.protocol.compression import CODECS
 from braid_compat.protocol.errors import CODES
-from braid_compat.protocol.records import CODEC_BITS
+from braid_compat.protocol.records import CODEC_BITS, HEADER
 from braid_compat.protocol.schemas import API_KEYS
-from faults.edits import acknowledge, answer_produce, edit, edit_batches, put
+from faults.edits import acknowledge, answer_produce, edit, edit_batches, having, put
 from proxied_call import Call
 
+RECOMPRESSED_BYTES_MAX = 20_000
 UNORDERED = ("topics", "responses", "partitions", "partition_responses", "members", "groups", "configs", "api_keys", "topic_partitions", "acls")
 # The newest versions of Kafka 2.4, which has no topic ids and few flexible versions.
 OLD_VERSIONS = {"produce": 8, "fetch": 11, "list_offsets": 5, "metadata": 9, "offset_commit": 8, "offset_fetch": 6, "find_coordinator": 3, "join_group": 6,
@@ -37,8 +38,10 @@ def declines_fetch_sessions(call: Call) -> None:
 
 
 def recompresses_batches(call: Call) -> None:
-    if call.api == "produce":
-        edit_batches(call.request, lambda batch: {"attributes": batch.attributes & ~CODEC_BITS | CODECS["lz4"]} if batch.attributes & CODEC_BITS else {})
+    """Decoding the large ones would take the proxy too long."""
+    for partition in having(call.request, "records") if call.api == "produce" else ():
+        if len(partition["records"]) < RECOMPRESSED_BYTES_MAX and HEADER.unpack_from(partition["records"])[5] & CODEC_BITS not in (0, CODECS["gzip"]):
+            edit_batches(partition, lambda batch: {"attributes": batch.attributes & ~CODEC_BITS | CODECS["gzip"]})
 
 
 def moves_leaders_now_and_then(call: Call) -> None:
@@ -63,6 +66,8 @@ def offers_old_versions(call: Call) -> None:
     if call.api == "api_versions":
         newest = {API_KEYS[api]: version for api, version in OLD_VERSIONS.items()}
         call.response = {"api_keys": [{**each, "max_version": newest[each["api_key"]]} for each in call.response["api_keys"] if each["api_key"] in newest]}
+        if call.version > OLD_VERSIONS[call.api]:
+            call.version, call.response["error_code"] = 0, CODES["UNSUPPORTED_VERSION"]
     elif call.version > OLD_VERSIONS.get(call.api, -1):
         raise ConnectionError
 
@@ -90,5 +95,5 @@ def has_transient_errors(call: Call) -> None:
 
 
 # Each with the features that must then be "not supported".
-DEVIATIONS = {differs_in_form: (), has_transient_errors: (), lacks_transactions: ("transactions",),
-              offers_old_versions: ("consumer groups", "share groups", "streams groups", "quotas", "scram users")}
+DEVIATIONS = {changes_nothing: (), differs_in_form: (), has_transient_errors: (), lacks_transactions: ("transactions",),
+              offers_old_versions: ("KIP-848 groups", "share groups", "streams groups", "quotas", "SCRAM users")}

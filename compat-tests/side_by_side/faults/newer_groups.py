@@ -17,45 +17,45 @@ def _never_revoke(call: Call, assigned: list[Fields] | None, key: str) -> None:
         each["partitions"] = sorted(seen)
 
 
-@fault("consumer groups", "consumer_group_heartbeat", "Two members consume the same partitions.")
+@fault("KIP-848 members divide", "consumer_group_heartbeat", "Two members consume the same partitions.")
 def assigns_partitions_twice(call: Call) -> None:
     _never_revoke(call, (call.response["assignment"] or {}).get("topic_partitions"), "topic_id")
 
 
-@fault("consumer groups", "consumer_group_heartbeat", "A member gets a partition that its owner is still processing.")
+@fault("KIP-848 members divide", "consumer_group_heartbeat", "A member gets a partition that its owner is still processing.")
 def does_not_wait_for_revocation(call: Call) -> None:
     if call.request["member_epoch"] > 0 and not call.response["error_code"] and call.response["assignment"]:
         call.ask(call.api, call.version, {**call.request, "member_epoch": call.response["member_epoch"], **call.response["assignment"]})
 
 
-@fault("consumer groups", "consumer_group_heartbeat", "Nobody consumes the first partition.")
+@fault("KIP-848 members divide", "consumer_group_heartbeat", "Nobody consumes the first partition.")
 def never_assigns_the_first_partition(call: Call) -> None:
     edit(call.response, "partitions", lambda indexes: [each for each in indexes if each])
 
 
-@fault("consumer groups", "consumer_group_heartbeat", "A consumer that subscribes to another topic gets nothing from it.")
+@fault("KIP-848 assignments follow", "consumer_group_heartbeat", "A consumer that subscribes to another topic gets nothing from it.")
 def ignores_changed_subscriptions(call: Call) -> None:
     if call.request["member_epoch"] > 0:
         call.request["subscribed_topic_names"] = None
 
 
-@fault("consumer groups", "consumer_group_heartbeat", "The partitions of a closed consumer stay unread until its session expires.")
+@fault("KIP-848 members divide", "consumer_group_heartbeat", "The partitions of a closed consumer stay unread until its session expires.")
 def ignores_leaving_consumers(call: Call) -> None:
     if call.request["member_epoch"] == -1:
         call.response = {"member_id": call.request["member_id"], "member_epoch": -1, "assignment": None}
 
 
-@fault("consumer groups", "consumer_group_heartbeat", "A consumer with a pattern gets no partitions.")
+@fault("subscribes to a pattern", "consumer_group_heartbeat", "A consumer with a pattern gets no partitions.")
 def matches_no_pattern(call: Call) -> None:
     edit(call.request, "subscribed_topic_regex", lambda pattern: pattern and f"{pattern}-nothing")
 
 
-@fault("consumer groups", "offset_commit", "A consumer that has lost its partitions is told that its commit has succeeded.")
+@fault("KIP-848 members commit", "offset_commit", "A consumer that has lost its partitions is told that its commit has succeeded.")
 def acknowledges_commits_of_a_stale_epoch(call: Call) -> None:
     hide_errors(call.response, "STALE_MEMBER_EPOCH", "UNKNOWN_MEMBER_ID")
 
 
-@fault("consumer groups", "offset_commit", "A restarted consumer reads everything again.")
+@fault("KIP-848 members commit", "offset_commit", "A restarted consumer reads everything again.")
 def forgets_commits_of_members(call: Call) -> None:
     if call.request["member_id"]:
         acknowledge(call)
@@ -65,27 +65,27 @@ def _replace_acknowledgement(call: Call, old: int, new: int) -> None:
     edit(call.request, "acknowledge_types", lambda kinds: [new if each == old else each for each in kinds])
 
 
-@fault("share groups", ACKNOWLEDGING, "Finished jobs run again.")
+@fault("accept, release and reject", ACKNOWLEDGING, "Finished jobs run again.")
 def redelivers_accepted_records(call: Call) -> None:
     _replace_acknowledgement(call, ACCEPT, RELEASE)
 
 
-@fault("share groups", ACKNOWLEDGING, "A job that has failed once is never retried.")
+@fault("accept, release and reject", ACKNOWLEDGING, "A job that has failed once is never retried.")
 def never_redelivers_released_records(call: Call) -> None:
     _replace_acknowledgement(call, RELEASE, ACCEPT)
 
 
-@fault("share groups", ACKNOWLEDGING, "A job that cannot be processed comes back.")
+@fault("accept, release and reject", ACKNOWLEDGING, "A job that cannot be processed comes back.")
 def redelivers_rejected_records(call: Call) -> None:
     _replace_acknowledgement(call, REJECT, RELEASE)
 
 
-@fault("share groups", "share_fetch", "A worker that gives up after some deliveries never does.")
+@fault("accept, release and reject", "share_fetch", "A worker that gives up after some deliveries never does.")
 def does_not_count_deliveries(call: Call) -> None:
     put(call.response, "delivery_count", 1)
 
 
-@fault("share groups", "share_fetch", "Two workers run the same job at the same time.")
+@fault("one share consumer at a time", "share_fetch", "Two workers run the same job at the same time.")
 def delivers_acquired_records_to_other_members(call: Call) -> None:
     group, member = call.request["group_id"], call.request["member_id"]
     if any(each["acquired_records"] for each in having(call.response, "acquired_records")):
@@ -94,11 +94,11 @@ def delivers_acquired_records_to_other_members(call: Call) -> None:
         call.response["responses"] = call.memory.pop(group)[1]
 
 
-@fault("streams groups", "streams_group_heartbeat", "Two instances run the same task.")
+@fault("divide the tasks", "streams_group_heartbeat", "Two instances run the same task.")
 def assigns_tasks_twice(call: Call) -> None:
     _never_revoke(call, call.response["active_tasks"], "subtopology_id")
 
 
-@fault("streams groups", "streams_group_heartbeat", "A stateful application has no changelog topic.")
+@fault("gets its internal topics", "streams_group_heartbeat", "A stateful application has no changelog topic.")
 def creates_no_changelog_topics(call: Call) -> None:
     put(call.request, "state_changelog_topics", [])

@@ -9,105 +9,105 @@ from faults.table import fault
 from proxied_call import Call
 
 
-@fault("records", "produce", "Consumers get no tracing context and no content type.")
+@fault("headers are kept", "produce", "Consumers get no tracing context and no content type.")
 def drops_headers(call: Call) -> None:
     edit_records(call.request, lambda record: {"headers": ()})
 
 
-@fault("records", "produce", "A consumer that takes the last header of a name gets another one.")
+@fault("headers are kept", "produce", "A consumer that takes the last header of a name gets another one.")
 def reverses_headers(call: Call) -> None:
     edit_records(call.request, lambda record: {"headers": record.headers[::-1]})
 
 
-@fault("records", "produce", "A header that was added several times keeps only one value.")
+@fault("headers are kept", "produce", "A header that was added several times keeps only one value.")
 def merges_headers_of_one_name(call: Call) -> None:
     edit_records(call.request, lambda record: {"headers": tuple(dict(record.headers).items())})
 
 
-@fault("records", "produce", "A header without a value arrives with an empty one, which a deserializer rejects.")
+@fault("headers are kept", "produce", "A header without a value arrives with an empty one, which a deserializer rejects.")
 def turns_null_header_values_into_empty_ones(call: Call) -> None:
     edit_records(call.request, lambda record: {"headers": tuple((name, value or b"") for name, value in record.headers)})
 
 
-@fault("records", "produce", "Tombstones no longer delete their keys from a table.")
+@fault("binary keys and values", "produce", "Tombstones no longer delete their keys from a table.")
 def turns_null_values_into_empty_ones(call: Call) -> None:
     edit_records(call.request, lambda record: {"value": record.value or b""})
 
 
-@fault("records", "produce", "A Protobuf message with only default values deletes its key.")
+@fault("binary keys and values", "produce", "A Protobuf message with only default values deletes its key.")
 def turns_empty_values_into_null(call: Call) -> None:
     edit_records(call.request, lambda record: {"value": record.value or None})
 
 
-@fault("records", "produce", "A mirror or a stream sends all records without a key to one partition.")
+@fault("binary keys and values", "produce", "A mirror or a stream sends all records without a key to one partition.")
 def turns_null_keys_into_empty_ones(call: Call) -> None:
     edit_records(call.request, lambda record: {"key": record.key or b""})
 
 
-@fault("records", "produce", "Values over 64 KiB lose their end.")
+@fault("records of up to 1 MiB", "produce", "Values over 64 KiB lose their end.")
 def truncates_values(call: Call) -> None:
     edit_records(call.request, lambda record: {"value": record.value and record.value[:0xFFFF]})
 
 
-@fault("records", "produce", "Binary keys, such as numbers and Avro, are damaged.")
+@fault("binary keys and values", "produce", "Binary keys, such as numbers and Avro, are damaged.")
 def treats_keys_as_text(call: Call) -> None:
     edit_records(call.request, lambda record: {"key": record.key and record.key.decode(errors="replace").encode()})
 
 
-@fault("records", "produce", "Late events land in the wrong window.")
+@fault("keeps its timestamp", "produce", "Late events land in the wrong window.")
 def replaces_old_timestamps(call: Call) -> None:
     edit_records(call.request, lambda record: {"timestamp": now_ms()} if record.timestamp < now_ms() - 600_000 else {})
 
 
-@fault("records", "produce", "Events that arrive out of order get the time of an earlier record.")
+@fault("keeps its timestamp", "produce", "Events that arrive out of order get the time of an earlier record.")
 def makes_timestamps_monotonic(call: Call) -> None:
     edit_batches(call.request, lambda batch: {"records": [dataclasses.replace(each, timestamp=max(each.timestamp, batch.records[0].timestamp))
                                                           for each in batch.records]})
 
 
-@fault("records", "produce", "Updates of one key are applied in the wrong order, now and then.")
+@fault("pipelined requests", "produce", "Updates of one key are applied in the wrong order, now and then.")
 def reverses_every_20th_batch(call: Call) -> None:
     if call.number % 20 == 0:
         edit_batches(call.request, lambda batch: {"records": batch.records[::-1]})
 
 
-@fault("records", "produce", "Acknowledged records are lost, now and then.")
+@fault("pipelined requests", "produce", "Acknowledged records are lost, now and then.")
 def loses_the_last_record_of_every_50th_request(call: Call) -> None:
     if call.number % 50 == 0:
         edit_batches(call.request, lambda batch: {"records": batch.records[:-1] or batch.records})
 
 
-@fault("records", "produce", "Consumers get some records twice.")
+@fault("pipelined requests", "produce", "Consumers get some records twice.")
 def stores_every_25th_request_twice(call: Call) -> None:
     if call.number % 25 == 0:
         call.response = call.ask(call.api, call.version, call.request)
         call.ask(call.api, call.version, call.request)
 
 
-@fault("records", "produce", "A producer with acks=0 loses everything.")
+@fault("acks=0 is stored", "produce", "A producer with acks=0 loses everything.")
 def discards_records_with_acks_0(call: Call) -> None:
     if call.request["acks"] == 0:
         answer_produce(call)
 
 
-@fault("records", "produce", "Records land in another key's partition.")
+@fault("request serves many partitions", "produce", "Records land in another key's partition.")
 def swaps_partitions_of_a_request(call: Call) -> None:
     for topic in call.request["topic_data"]:
         first, last = topic["partition_data"][0], topic["partition_data"][-1]
         first["records"], last["records"] = last["records"], first["records"]
 
 
-@fault("records", "produce", "An application that stores the offsets of its records finds other records there.")
+@fault("acks=1 and acks=all", "produce", "An application that stores the offsets of its records finds other records there.")
 def acknowledges_the_next_offset(call: Call) -> None:
     edit(call.response, "base_offset", lambda offset: offset + (offset > 0))
 
 
-@fault("records", "produce", "A producer takes a rejected record for stored.")
+@fault("max.message.bytes decides", "produce", "A producer takes a rejected record for stored.")
 def acknowledges_rejected_records(call: Call) -> None:
     edit(call.response, "error_code", lambda code: 0 if code == CODES["MESSAGE_TOO_LARGE"] else code)
 
 
-@fault("records", CONFIG_APIS, "A topic that must have the broker's time keeps that of the producers.")
+@fault("LogAppendTime replaces", CONFIG_APIS, "A topic that must have the broker's time keeps that of the producers.")
 def ignores_log_append_time(call: Call) -> None:
     override_config(call, "message.timestamp.type", "CreateTime")
 
@@ -129,38 +129,38 @@ def _earlier_copies(call: Call) -> list[int]:
     return distances
 
 
-@fault("idempotence", "produce", "A retry after a lost response duplicates its records.")
+@fault("retried batch is stored once", "produce", "A retry after a lost response duplicates its records.")
 def stores_retries_again(call: Call) -> None:
     if _earlier_copies(call):
         _forget_producer(call)
 
 
-@fault("idempotence", "produce", "A producer with five requests in flight fails when it retries them.")
+@fault("five batches in flight", "produce", "A producer with five requests in flight fails when it retries them.")
 def remembers_only_the_last_three_batches(call: Call) -> None:
     if max(_earlier_copies(call), default=0) >= 3:
         answer_produce(call, error_code=CODES["OUT_OF_ORDER_SEQUENCE_NUMBER"], base_offset=-1)
 
 
-@fault("idempotence", "produce", "A batch overtakes an earlier one that has failed and is retried.")
+@fault("overtakes another", "produce", "A batch overtakes an earlier one that has failed and is retried.")
 def accepts_gaps_in_sequences(call: Call) -> None:
     if CODES["OUT_OF_ORDER_SEQUENCE_NUMBER"] in codes_in(call.response):
         _forget_producer(call)
         call.response = call.ask(call.api, call.version, call.request)
 
 
-@fault("idempotence", "produce", "A producer that has raised its epoch after a timeout cannot write again.")
+@fault("starts over with a new epoch", "produce", "A producer that has raised its epoch after a timeout cannot write again.")
 def refuses_a_raised_epoch(call: Call) -> None:
     if any(batch.producer_epoch > 0 and not batch.attributes & TRANSACTIONAL for batch in batches(call.request)):
         answer_produce(call, error_code=CODES["INVALID_PRODUCER_EPOCH"], base_offset=-1)
 
 
-@fault("idempotence", "init_producer_id", "The records of one producer are dropped as duplicates of another's.")
+@fault("an id of its own", "init_producer_id", "The records of one producer are dropped as duplicates of another's.")
 def gives_all_producers_one_id(call: Call) -> None:
     if call.request["transactional_id"] is None:
         put(call.response, "producer_id", call.memory.setdefault("id", call.response["producer_id"]))
 
 
-@fault("idempotence", "produce", "A retried record is reported at an offset that holds another one.")
+@fault("retried batch is stored once", "produce", "A retried record is reported at an offset that holds another one.")
 def acknowledges_retries_at_a_wrong_offset(call: Call) -> None:
     if _earlier_copies(call):
         for partition in having(call.response, "base_offset"):

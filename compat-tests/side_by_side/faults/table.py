@@ -11,7 +11,7 @@ Change = Callable[[Call], object]
 @dataclasses.dataclass(frozen=True)
 class Fault:
     name: str
-    feature: str  # the feature, or the part of the core, that must fail
+    scenario: str  # a part of the name of a scenario that must find it, and so fail the core or its feature
     apis: tuple[str, ...]
     impact: str  # on a real application
     change: Change
@@ -20,15 +20,15 @@ class Fault:
 FAULTS: dict[str, Fault] = {}
 
 
-def add(name: str, feature: str, apis: str, impact: str, change: Change) -> None:
+def add(name: str, scenario: str, apis: str, impact: str, change: Change) -> None:
     assert name not in FAULTS, name
-    FAULTS[name] = Fault(name, feature, tuple(apis.split()), impact, change)
+    FAULTS[name] = Fault(name, scenario, tuple(apis.split()), impact, change)
 
 
-def fault(feature: str, apis: str, impact: str) -> Callable[[Change], Change]:
+def fault(scenario: str, apis: str, impact: str) -> Callable[[Change], Change]:
     """A decorator that adds a fault under the name of its function."""
     def decorate(change: Change) -> Change:
-        add(change.__name__, feature, apis, impact, change)
+        add(change.__name__, scenario, apis, impact, change)
         return change
 
     return decorate

@@ -10,23 +10,23 @@ FENCED = ("PRODUCER_FENCED", "INVALID_PRODUCER_EPOCH")
 NEWEST_COMMIT_BY_NAME = 9
 
 
-@fault("transactions", "fetch", "A read_committed consumer gets aborted records.")
+@fault("a commit shows all records", "fetch", "A read_committed consumer gets aborted records.")
 def shows_aborted_records(call: Call) -> None:
     put(call.response, "aborted_transactions", [])
 
 
-@fault("transactions", "fetch", "A consumer that is behind gets the records of all aborted transactions but one.")
+@fault("interleaved transactions", "fetch", "A consumer that is behind gets the records of all aborted transactions but one.")
 def lists_only_one_aborted_transaction(call: Call) -> None:
     edit(call.response, "aborted_transactions", lambda aborted: aborted and aborted[:1])
 
 
-@fault("transactions", "fetch", "A consumer that resumes inside an aborted transaction gets the rest of it.")
+@fault("interleaved transactions", "fetch", "A consumer that resumes inside an aborted transaction gets the rest of it.")
 def omits_aborted_transactions_that_began_earlier(call: Call) -> None:
     position = min((each["fetch_offset"] for each in having(call.request, "fetch_offset")), default=0)
     edit(call.response, "aborted_transactions", lambda aborted: aborted and [each for each in aborted if each["first_offset"] >= position])
 
 
-@fault("transactions", "fetch", "A read_committed consumer gets records that may still be aborted.")
+@fault("open transaction holds back", "fetch", "A read_committed consumer gets records that may still be aborted.")
 def shows_open_transactions(call: Call) -> None:
     if call.request["isolation_level"]:
         uncommitted = call.ask(call.api, call.version, {**call.request, "isolation_level": 0, "max_wait_ms": 0, "session_id": 0, "session_epoch": -1})
@@ -34,27 +34,27 @@ def shows_open_transactions(call: Call) -> None:
             shown["records"] = whole["records"]
 
 
-@fault("transactions", "list_offsets", "A read_committed consumer that starts at the end misses a transaction that commits later.")
+@fault("open transaction holds back", "list_offsets", "A read_committed consumer that starts at the end misses a transaction that commits later.")
 def lists_the_end_beyond_open_transactions(call: Call) -> None:
     put(call.request, "isolation_level", 0)
 
 
-@fault("transactions", "fetch", "Consumers get transaction markers as records.")
+@fault("a commit shows all records", "fetch", "Consumers get transaction markers as records.")
 def shows_markers_as_records(call: Call) -> None:
     edit_batches(call.response, lambda batch: {"attributes": batch.attributes & ~CONTROL})
 
 
-@fault("transactions", "end_txn", "Committed records are lost.")
+@fault("a commit shows all records", "end_txn", "Committed records are lost.")
 def turns_commits_into_aborts(call: Call) -> None:
     call.request["committed"] = False
 
 
-@fault("transactions", "end_txn", "Aborted records are delivered.")
+@fault("a commit shows all records", "end_txn", "Aborted records are delivered.")
 def turns_aborts_into_commits(call: Call) -> None:
     call.request["committed"] = True
 
 
-@fault("transactions", "init_producer_id", "An instance that was replaced keeps writing beside its successor.")
+@fault("a new instance aborts", "init_producer_id", "An instance that was replaced keeps writing beside its successor.")
 def does_not_fence_the_previous_producer(call: Call) -> None:
     name = call.request["transactional_id"]
     if name in call.memory:
@@ -63,29 +63,29 @@ def does_not_fence_the_previous_producer(call: Call) -> None:
         call.memory[name] = call.response
 
 
-@fault("transactions", "end_txn", "An instance that was replaced takes its aborted transaction for committed.")
+@fault("a new instance aborts", "end_txn", "An instance that was replaced takes its aborted transaction for committed.")
 def acknowledges_the_commit_of_a_fenced_producer(call: Call) -> None:
     hide_errors(call.response, *FENCED)
 
 
-@fault("transactions", "produce", "An instance that was replaced adds records that every consumer gets.")
+@fault("a new instance aborts", "produce", "An instance that was replaced adds records that every consumer gets.")
 def stores_records_of_a_fenced_producer(call: Call) -> None:
     if call.request["transactional_id"] and codes_in(call.response) & set(map(CODES.get, FENCED)):
         edit_batches(call.request, lambda batch: {"attributes": 0, "producer_id": -1, "producer_epoch": -1, "base_sequence": -1})
         call.response = call.ask(call.api, call.version, {**call.request, "transactional_id": None})
 
 
-@fault("transactions", "init_producer_id", "A crashed producer blocks all read_committed consumers for 15 minutes.")
+@fault("abandoned transaction", "init_producer_id", "A crashed producer blocks all read_committed consumers for 15 minutes.")
 def ignores_the_transaction_timeout(call: Call) -> None:
     call.request["transaction_timeout_ms"] = 900_000
 
 
-@fault("transactions", "txn_offset_commit", "An exactly-once application processes its input again after a restart.")
+@fault("committed and aborted with the records", "txn_offset_commit", "An exactly-once application processes its input again after a restart.")
 def forgets_transactional_commits(call: Call) -> None:
     acknowledge(call)
 
 
-@fault("transactions", "txn_offset_commit", "The input of an aborted transaction is skipped.")
+@fault("committed and aborted with the records", "txn_offset_commit", "The input of an aborted transaction is skipped.")
 def commits_offsets_outside_the_transaction(call: Call) -> None:
     if codes_in(call.response) == {0} and call.request["topics"]:
         fields = ("group_id", "generation_id_or_member_epoch", "member_id", "group_instance_id", "topics")
@@ -93,12 +93,12 @@ def commits_offsets_outside_the_transaction(call: Call) -> None:
         call.ask("offset_commit", version, {name: value for name, value in call.request.items() if name in fields})
 
 
-@fault("transactions", "offset_fetch", "A new owner of a partition processes the input of a transaction that is about to commit.")
+@fault("open transaction are pending", "offset_fetch", "A new owner of a partition processes the input of a transaction that is about to commit.")
 def ignores_pending_offsets(call: Call) -> None:
     put(call.request, "require_stable", False)
 
 
-@fault("transactions", "txn_offset_commit", "An instance that has lost its partitions commits their results a second time.")
+@fault("for an earlier generation", "txn_offset_commit", "An instance that has lost its partitions commits their results a second time.")
 def accepts_transactional_commits_of_former_members(call: Call) -> None:
     put(call.request, "generation_id_or_member_epoch", -1)
     put(call.request, "member_id", "")

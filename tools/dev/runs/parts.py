@@ -184,6 +184,8 @@ FULL = {
     "delegation tokens": script("delegation tokens with the Java client, a mirror and a restore", "security/delegation_test.py"),
     "client metrics of franz-go": registered_tests("the metrics that franz-go pushes", "clients.telemetry_franz_go"),
     "client metrics tool": registered_tests("kafka-client-metrics.sh beside Apache Kafka", "clients.client_metrics_tool"),
+    "conformance of faulty brokers": registered_tests("braid compat fails each fault of a proxy, and passes harmless deviations", "side_by_side.faults."),
+    "conformance of working brokers": registered_tests("braid compat passes Apache Kafka 3.9, 4.2 and 4.4, and Braid", "side_by_side.working_brokers."),
     "admin scale": script("admin requests for 100,000 topics", "frames/admin_scale_test.py"),
     "fsync order": script("no acknowledgement before its fsync", "crashes/sync_order_test.py"),
     "zero copy": script("zero-copy reads, with the limit on deleted bytes", "frames/zero_copy_test.py"),
