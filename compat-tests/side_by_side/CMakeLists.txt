@@ -14,6 +14,7 @@ braid_python_test(side_by_side.command_with_slow_cases command_test.py SYSTEM_PY
 braid_python_test(side_by_side.connection_with_slow_cases connection_test.py SYSTEM_PYTHON FULL TIMEOUT 900 ENV BRAID_FULL=1)
 braid_python_test(side_by_side.every_scenario_beside_foreign_resources safety_test.py SYSTEM_PYTHON FULL TIMEOUT 1200 ENV BRAID_FULL=1)
 braid_python_test(side_by_side.installs_with_pip pip_test.py FULL)
+braid_python_test(side_by_side.sends_what_real_clients_send usage_test.py FULL TIMEOUT 1800)
 braid_python_test(side_by_side.some_faults faults_test.py ARGS SomeFaults)
 braid_python_test(side_by_side.faults.each_is_found faults_test.py FULL TIMEOUT 1200 ARGS AllFaults)
 braid_python_test(side_by_side.faults.whole_runs faults_test.py FULL TIMEOUT 1200 ARGS WholeRuns)
