@@ -128,3 +128,8 @@ def searches_after_the_timestamp(call: Call) -> None:
 @fault("validate its position", "offset_for_leader_epoch", "A Java consumer that validates its position assumes a truncation and reads everything again.")
 def ends_every_leader_epoch_at_zero(call: Call) -> None:
     put(call.response, "end_offset", 0)
+
+
+@fault("where it begins and ends", "fetch", "A consumer pauses for five minutes after each fetch.")
+def throttles_every_fetch(call: Call) -> None:
+    call.response["throttle_time_ms"] = 300_000

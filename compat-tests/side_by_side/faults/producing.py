@@ -135,6 +135,12 @@ def stores_retries_again(call: Call) -> None:
         _forget_producer(call)
 
 
+@fault("retried batch is stored once", "produce", "A retry of a large record duplicates it.")
+def does_not_remember_large_batches(call: Call) -> None:
+    if _earlier_copies(call) and any(len(each["records"]) > 500_000 for each in having(call.request, "records")):
+        _forget_producer(call)
+
+
 @fault("five batches in flight", "produce", "A producer with five requests in flight fails when it retries them.")
 def remembers_only_the_last_three_batches(call: Call) -> None:
     if max(_earlier_copies(call), default=0) >= 3:

@@ -2,7 +2,7 @@
 
 from braid_compat.protocol.errors import CODES, codes_in
 from braid_compat.protocol.records import CONTROL
-from faults.edits import acknowledge, edit, edit_batches, having, hide_errors, put
+from faults.edits import acknowledge, edit, edit_batches, edit_records, having, hide_errors, put
 from faults.table import fault
 from proxied_call import Call
 
@@ -13,6 +13,12 @@ NEWEST_COMMIT_BY_NAME = 9
 @fault("a commit shows all records", "fetch", "A read_committed consumer gets aborted records.")
 def shows_aborted_records(call: Call) -> None:
     put(call.response, "aborted_transactions", [])
+
+
+@fault("transaction takes every codec", "produce", "An exactly-once application loses its headers.")
+def drops_headers_in_transactions(call: Call) -> None:
+    if call.request["transactional_id"]:
+        edit_records(call.request, lambda record: {"headers": ()})
 
 
 @fault("interleaved transactions", "fetch", "A consumer that is behind gets the records of all aborted transactions but one.")

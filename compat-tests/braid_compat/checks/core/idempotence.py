@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 
 from braid_compat.checks.context import Context, errors_in, lasting_errors_in
-from braid_compat.checks.core.samples import of_every_shape, usable_codecs
+from braid_compat.checks.core.samples import noise, of_every_shape, usable_codecs
 from braid_compat.checks.partitions import Partition, at_offsets, expect_log, expect_logs, produce, produce_body, some_records, write
 from braid_compat.checks.scenario import Feature
 from braid_compat.checks.topics import create_partitions, create_topic
@@ -89,6 +89,8 @@ def retries(context: Context) -> None:
     for codec in usable_codecs(context):
         log.expect_stored(sent := producer.batch(log, of_every_shape(), codec))
         log.expect_duplicate(sent)
+    log.expect_stored(sent := producer.batch(log, [Record(None, noise(900 << 10))]))
+    log.expect_duplicate(sent)
     log.verify()
 
 

@@ -64,14 +64,14 @@ class Producer:
     def try_initialize(self) -> Fields:
         return self._call("init_producer_id", **self._identity(), transaction_timeout_ms=self._timeout_ms)
 
-    def write(self, *partitions: Partition, count: int = 2, codec: str = "none", repeat: bool = False) -> dict[Partition, list[Record]]:
+    def write(self, *partitions: Partition, content: Sequence[Record] = (), codec: str = "none", repeat: bool = False) -> dict[Partition, list[Record]]:
         """Returns the records at their acknowledged offsets. With `repeat`, the request is sent again as after a lost response."""
-        records = {partition: some_records(count) for partition in partitions}
+        records = {partition: content or some_records(2) for partition in partitions}
         results = partitions_of("produce", self._succeeded(self.try_write(records, codec)))
         if repeat:
             self._succeeded(self.try_write(records, codec))
         for partition in partitions:
-            self._sequences[partition] = self._sequences.get(partition, 0) + count
+            self._sequences[partition] = self._sequences.get(partition, 0) + len(records[partition])
         return {partition: at_offsets(records[partition], results[partition]["base_offset"]) for partition in partitions}
 
     def try_write(self, records: Mapping[Partition, Sequence[Record]], codec: str = "none") -> Fields:

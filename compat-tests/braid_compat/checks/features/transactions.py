@@ -7,6 +7,7 @@ import time
 from collections.abc import Mapping
 
 from braid_compat.checks.context import Context, errors_in
+from braid_compat.checks.core.samples import noise, of_every_shape, usable_codecs
 from braid_compat.checks.features.offers import offered
 from braid_compat.checks.features.transactional_producer import TIMEOUT_MS, Producer, all_versions, newest_versions
 from braid_compat.checks.partitions import LATEST, Partition, consumed, expect_records, fetch_body, list_offset, read, some_records, write
@@ -92,6 +93,18 @@ def atomicity(context: Context) -> None:
     history.verify()
     for _ in context.every_version("fetch"):
         history.verify_in_one_fetch()
+
+
+@TRANSACTIONS.scenario("a transaction takes every codec and kind of record",
+                       "An exactly-once application cannot write compressed batches, headers, tombstones or large records, or they are changed.")
+def contents(context: Context) -> None:
+    partition, history = (create_topic(context), 0), History(context)
+    producer = Producer(context, context.name("producer"), newest_versions(context)[-1])
+    for codec in usable_codecs(context):
+        history.committed(producer.write(partition, content=of_every_shape(), codec=codec))
+    history.committed(producer.write(partition, content=[Record(None, noise(900 << 10))]))
+    producer.commit()
+    history.verify()
 
 
 @TRANSACTIONS.scenario("interleaved transactions are told apart from any offset",
