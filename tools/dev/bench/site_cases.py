@@ -172,13 +172,17 @@ class Site:
             report = json.loads(consumer.output(2 * WAIT_SECONDS))
         return {row: value for name, percentiles in report["latency_ms"].items() for row, value in percentile_figures(name, percentiles).items()}
 
+    def _coordinator(self, group: str) -> int:
+        """Returns the id of the group's coordinator, once that has loaded the group's partition."""
+        ids = {broker.port: node_id for node_id, broker in self.target.brokers.items()}
+        with contextlib.closing(Session(*ids)) as session:
+            session.committed(group, self.topics[0], stable=False)
+            return ids[session.port_of((GROUP, group))]
+
     def commit_pipelined(self) -> Figures:
         """Sends all OffsetCommit requests on one connection without waiting for a response. The fsyncs are the coordinator's."""
         group, topic, count = f"site-{next(_group_numbers)}", self.topics[0], self.options.commits
-        with contextlib.closing(Session(*(each.port for each in self.target.brokers.values() if each.running))) as session:
-            session.committed(group, topic, stable=False)  # waits until the coordinator has loaded the group's partition
-            port = session.port_of((GROUP, group))
-        broker = next(each for each in self.target.brokers.values() if each.port == port)
+        broker = self.target.brokers[self._coordinator(group)]
         requests = b"".join(commit_request(group, topic, {0: offset}) for offset in range(1, count + 1))
         with concurrent.futures.ThreadPoolExecutor(1) as sender, GroupClient(broker.port) as client:
             client.commit(group, topic, {0: 0})
