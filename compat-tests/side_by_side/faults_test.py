@@ -50,6 +50,11 @@ def run_suite(apis, change, scenarios=(), timeout=TIMEOUT_SECONDS):
         return Outcome(done.returncode, json.loads(results.read_text()), done.stdout)
 
 
+def run_with_fault(name):
+    """It takes a name, because some faults cannot be passed to another process."""
+    return run_suite(FAULTS[name].apis, FAULTS[name].change, [FAULTS[name].scenario], SHORT_TIMEOUT_SECONDS)
+
+
 class Case(unittest.TestCase):
     def setUp(self):
         self.pool = self.enterContext(concurrent.futures.ProcessPoolExecutor(PARALLEL_RUNS))  # in threads, the proxies would wait for each other
@@ -57,7 +62,7 @@ class Case(unittest.TestCase):
     def assert_found(self, faults):
         """A run without a fault has the same scenarios, timeout and load, so it shows that the failures have no other cause."""
         control = self.pool.submit(run_suite, (), harmless.changes_nothing, {each.scenario for each in faults}, SHORT_TIMEOUT_SECONDS)
-        runs = {each: self.pool.submit(run_suite, each.apis, each.change, [each.scenario], SHORT_TIMEOUT_SECONDS) for each in faults}
+        runs = {each: self.pool.submit(run_with_fault, each.name) for each in faults}
         with self.subTest("without a fault"):
             outcome = control.result()
             self.assertEqual((outcome.exit_code, {each["verdict"] for each in outcome.results["scenarios"]}), (0, {SAME}), outcome.output)
