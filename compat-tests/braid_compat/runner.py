@@ -108,6 +108,8 @@ class Runner:
 
     def _play_within_budget(self, scenario: Scenario) -> Result:
         """After too many timeouts, it leaves out the rest. The core still runs until it has its verdict, and so do strict scenarios that count."""
+        if isinstance(scenario, Check) and (absence := running.unlisted_api(scenario, self._cluster)):
+            return Result(scenario.name, scenario.feature, absence=absence)
         is_needed = not self._has_core_failed if scenario.level == CORE else scenario.level == STRICT and self._fails_on_strict
         if len(self._timed_out) >= TIMED_OUT_SCENARIOS_MAX and not is_needed:
             return Result(scenario.name, scenario.feature, OVER_BUDGET)

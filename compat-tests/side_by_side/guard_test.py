@@ -160,7 +160,8 @@ class Rule(unittest.TestCase):
 
     def test_a_regular_expression_may_match_only_own_topics(self):
         for pattern, allowed in ((".*", False), (PREFIX + "t|.*", False), (PREFIX + "(?:x)|(?:.*)", False), (PREFIX + "(?:[(])|(?:.*[)])", False),
-                                 (PREFIX + r"(?:\()|(?:.*\))", False), (PREFIX + "(?:(t)|[uv].*)", True), ("", True)):
+                                 (PREFIX + r"(?:\()|(?:.*\))", False), (PREFIX + "(?:(t)|[uv].*)", True), ("", True),
+                                 (PREFIX + "(t|u)", True), (PREFIX + "(?i)|(.*)", False)):
             topology = {"subtopologies": [{"source_topic_regex": [pattern]}]}
             with self.subTest(pattern):
                 self.assertEqual(is_allowed("consumer_group_heartbeat", 1, {"group_id": OWN, "subscribed_topic_regex": pattern}), allowed)

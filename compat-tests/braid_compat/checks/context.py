@@ -20,6 +20,8 @@ from braid_compat.protocol.errors import NOT_AUTHORIZED, REFUSED_BY_SETTING, TRA
 from braid_compat.results import Interrupted, NotRun
 
 Value = TypeVar("Value")
+# Clients that write record format 2 choose no older version if the broker offers these. Some find the brokers with version 0 of Metadata, and nothing else.
+OLDEST_IN_USE = {"metadata": 1, "join_group": 1}
 
 
 class Failure(Exception):
@@ -179,12 +181,13 @@ class Context:
             raise NotRun(f"{what} failed: {reason}") from None
 
     def every_version(self, *apis: str, lowest: Mapping[str, int] | None = None) -> Iterator[None]:
-        """Yields until each of the APIs has been sent in all versions that the broker offers, the oldest together and the newest together.
+        """Yields until each of the APIs has been sent in all versions that the broker offers and clients use, the oldest together and the newest together.
         `lowest` leaves out the versions that cannot express the scenario, but never the broker's newest."""
         for api in apis:
             self._begin(api, {})
         offered = {api: self.cluster.shared_versions(api) for api in apis}
-        chosen = {api: [each for each in versions if each >= (lowest or {}).get(api, 0)] or versions[-1:] for api, versions in offered.items()}
+        oldest = {**OLDEST_IN_USE, **(lowest or {})}
+        chosen = {api: [each for each in versions if each >= oldest.get(api, 0)] or versions[-1:] for api, versions in offered.items()}
         rounds = max(map(len, chosen.values()))
         for number in range(rounds):
             with self.in_versions({api: versions[number * len(versions) // rounds] for api, versions in chosen.items()}):

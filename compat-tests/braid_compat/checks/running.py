@@ -61,6 +61,8 @@ def _without_foreign_names(response: Any, prefix: str) -> Any:
 def _finding(context: Context, error: BaseException) -> Finding:
     if isinstance(error, Failure):
         what, expected, actual = error.what, error.expected, error.actual
+    elif context.last.version < 0:
+        what, expected, actual = f"the API {context.last.api}", "offered", "missing"
     elif isinstance(error, CorruptBatch):
         what, expected, actual = "records", "a readable batch", f"an unreadable one: {error}"
     else:
@@ -70,6 +72,13 @@ def _finding(context: Context, error: BaseException) -> Finding:
     difference = FieldDifference(shown(what, prefix), shown(expected, prefix), shown(actual, prefix), DIFFERS, "", "")
     messages = [message for message in values_of(response, "error_message") if message]
     return Finding(context.response_count, last.api, last.version, shown(last.request, prefix), None, response, messages, [difference])
+
+
+def unlisted_api(check: Check, cluster: ClusterInfo) -> str:
+    """Why the scenario is not supported, if the broker's list of APIs shows that, or an empty string. It sends no request."""
+    apis = all_features()[check.feature].apis
+    missing = [api for api in check.optional_apis if not cluster.shared_versions(api)] if not apis or any(map(cluster.shared_versions, apis)) else apis
+    return f"the broker does not list {missing[0]}" if missing else ""
 
 
 def absence_of(feature: Feature, cluster: ClusterInfo, stop: threading.Event) -> str:
@@ -90,9 +99,6 @@ def absence_of(feature: Feature, cluster: ClusterInfo, stop: threading.Event) ->
 def play(check: Check, cluster: ClusterInfo, stop: threading.Event) -> Result:
     """Raises Interrupted."""
     result, begin = Result(check.name, check.feature), time.monotonic()
-    if missing := [api for api in check.optional_apis if not cluster.shared_versions(api)]:
-        result.absence = f"the broker does not list {missing[0]}"
-        return result
     with Context(cluster, stop) as context:
         try:
             check.script(context)

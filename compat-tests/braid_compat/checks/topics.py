@@ -59,6 +59,12 @@ def create_partitions(context: Context, count: int, configs: Mapping[str, object
     return [(name, index) for index in range(count)]
 
 
+def create_whole_topic(context: Context, count: int) -> list[Partition]:
+    """As create_partitions(), with the further partitions that an auto-created topic may have."""
+    name = create_topic(context, count)
+    return [(name, index) for index in sorted(context.client.topic(name).leaders)]
+
+
 def describe_topic(context: Context, name: str, node: int | None = None) -> Fields:
     """The topic's entry in a Metadata response."""
     return only(context.ok("metadata", node=node, topics=[{"name": name}], allow_auto_topic_creation=False)["topics"])

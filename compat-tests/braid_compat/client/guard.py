@@ -92,7 +92,7 @@ def _principal_resources(api: str, values: Fields) -> list[tuple[str, Any]]:
 def _is_confined(pattern: str, prefix: str) -> bool:
     """Whether the regular expression is the prefix followed by one group, so that it can match no other name.
     A dot in the prefix may be escaped or not, since it stands for one character and the run's random part must still follow."""
-    wrapped = re.fullmatch(r"\\?\.".join(map(re.escape, prefix.split("."))) + r"-?\(\?:(.*)\)", pattern, re.DOTALL)
+    wrapped = re.fullmatch(r"\\?\.".join(map(re.escape, prefix.split("."))) + r"-?\((.*)\)", pattern, re.DOTALL)
     if not wrapped or re.search(r"\\[(Q]|\[.*\(.*\]", wrapped[1], re.DOTALL):  # a literal parenthesis would spoil the count
         return False
     return min(itertools.accumulate((char == "(") - (char == ")") for char in wrapped[1]), default=0) >= 0

@@ -36,7 +36,7 @@ def metadata(context: Context) -> None:
             fetched = fetch_committed(context, group, [partition])[partition]
             context.expect("committed_offset and metadata", (fetched["committed_offset"], fetched["metadata"] or ""), (7, text or ""))
             stored_epoch = fetched.get("committed_leader_epoch", -1)
-            context.require(stored_epoch in (sent_epoch, -1), "committed_leader_epoch", stored_epoch, f"{sent_epoch}, or none")
+            context.require(stored_epoch in (epoch, -1), "committed_leader_epoch", stored_epoch, f"{epoch}, or none")
 
 
 @COMMITS.scenario("a group without commits has no offsets", "auto.offset.reset never takes effect for a new group.")

@@ -244,13 +244,17 @@ def description(context: Context) -> None:
     def described() -> Fields:
         return only(context.ok("describe_groups", groups=[group.id])["groups"])
 
-    group = settled_group(context, 2)
-    for _ in context.every_version("describe_groups"):
+    def is_described() -> None:
+        expect_stable(context, group.members)
         own = described()
         context.expect("the group", [own[field] for field in ("group_id", "group_state", "protocol_type", "protocol_data")],
                        [group.id, "Stable", "consumer", "range"])
         context.expect("members", sorted((each["member_id"], each["member_metadata"], each["member_assignment"]) for each in own["members"]),
                        sorted((each.id, each.metadata("range"), each.assignment) for each in group.members))
+
+    group = settled_group(context, 2)
+    for _ in context.every_version("describe_groups"):
+        context.eventually(is_described)
     group.members[0].commit({(group.topic, 0): 1})
     for member in list(group.members):
         member.leave()

@@ -5,7 +5,7 @@ from __future__ import annotations
 from braid_compat.checks.context import Context
 from braid_compat.checks.partitions import expect_log, some_records, write
 from braid_compat.checks.scenario import Feature
-from braid_compat.checks.topics import create_topic, describe_topic
+from braid_compat.checks.topics import create_topic, create_whole_topic, describe_topic
 from braid_compat.client.discovery import SOFTWARE
 from braid_compat.protocol.codec import Fields
 from braid_compat.protocol.schemas import API_KEYS, api_named
@@ -21,6 +21,11 @@ REQUIRED_APIS = """api_versions fetch find_coordinator heartbeat init_producer_i
 def expect_brokers(context: Context, brokers: list[Fields], id_field: str) -> None:
     context.expect("brokers", sorted((each[id_field], each["host"], each["port"]) for each in brokers),
                    [(node, *context.cluster.address(node)) for node in sorted(context.cluster.brokers)])
+
+
+def partition_counts(context: Context, *counts: int) -> dict[str, int]:
+    """Of new topics, by name."""
+    return {partitions[0][0]: len(partitions) for count in counts for partitions in [create_whole_topic(context, count)]}
 
 
 def expect_topic(context: Context, described: Fields, partition_count: int) -> None:
@@ -67,10 +72,10 @@ def newer_client(context: Context) -> None:
 def brokers(context: Context) -> None:
     topics, cluster_ids = [{"name": create_topic(context)}], set()  # in version 0, an empty list means all topics
     for node in context.cluster.brokers:
-        for _ in context.every_version("metadata"):
+        for _ in context.every_version("metadata", lowest={"metadata": 0}):
             response = context.ok("metadata", node=node, topics=topics, allow_auto_topic_creation=False)
             expect_brokers(context, response["brokers"], "node_id")
-            controller = response.get("controller_id", node)
+            controller = response.get("controller_id", node) if context.cluster.shared_versions("create_topics") else node  # only admin clients need it
             context.require(controller in context.cluster.brokers, "controller_id", controller, "one of the brokers")
             cluster_ids |= {response["cluster_id"]} if "cluster_id" in response else set()
             context.require(len(cluster_ids) <= 1, "cluster_id", cluster_ids, "always the same")
@@ -78,7 +83,7 @@ def brokers(context: Context) -> None:
 
 @METADATA.scenario("topics are described with their partitions and leaders", "Clients miss partitions, or send their requests to the wrong broker.")
 def named_topics(context: Context) -> None:
-    counts = {create_topic(context, count): count for count in (1, 4, 2)}
+    counts = partition_counts(context, 1, 4, 2)
 
     def is_described(node: int) -> None:
         topics = context.ok("metadata", node=node, topics=[{"name": name} for name in counts], allow_auto_topic_creation=True)["topics"]
@@ -97,7 +102,7 @@ def named_topics(context: Context) -> None:
 
 @METADATA.scenario("the list of all topics is complete", "Subscriptions by pattern and tools miss topics.")
 def all_topics(context: Context) -> None:
-    counts = {create_topic(context, count): count for count in (1, 3)}
+    counts = partition_counts(context, 1, 3)
 
     def is_listed() -> None:
         response = context.ask("metadata", topics=None if context.client.version_of("metadata") else [])
@@ -136,7 +141,7 @@ def describe_cluster(context: Context) -> None:
 @METADATA.scenario("DescribeTopicPartitions agrees with Metadata", "The Java admin client describes topics wrongly.",
                    optional_apis=("describe_topic_partitions",))
 def describe_partitions(context: Context) -> None:
-    counts = {create_topic(context, count): count for count in (3, 2)}
+    counts = partition_counts(context, 3, 2)
 
     def is_described(limit: int) -> None:
         topics: dict[str, Fields] = {}

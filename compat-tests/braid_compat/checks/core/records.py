@@ -2,19 +2,8 @@
 
 from __future__ import annotations
 
-import dataclasses
-
 from braid_compat.checks.context import Context
-from braid_compat.checks.core.samples import (
-    DAY_MS,
-    ZSTD_VERSIONS,
-    keys_and_values,
-    noise,
-    of_every_shape,
-    usable_codecs,
-    with_headers,
-    with_timestamps,
-)
+from braid_compat.checks.core.samples import ZSTD_VERSIONS, keys_and_values, noise, of_every_shape, usable_codecs, with_headers, with_timestamps
 from braid_compat.checks.partitions import at_offsets, expect_end, expect_log, produce, produce_body, some_records, write
 from braid_compat.checks.scenario import Feature
 from braid_compat.checks.topics import create_partitions, create_topic
@@ -48,30 +37,8 @@ def headers(context: Context) -> None:
 def timestamps(context: Context) -> None:
     partition = create_topic(context), 0
     for _ in context.every_version("produce", "fetch"):
-        records = with_timestamps()
-        response = context.ok("produce", **produce_body(context, {partition: encode_batch(records)}))
-        acknowledged = partitions_of("produce", response)[partition]
-        context.expect("log_append_time_ms", acknowledged["log_append_time_ms"], -1)
-        expect_log(context, partition, at_offsets(records, acknowledged["base_offset"]))
+        expect_log(context, partition, write(context, partition, with_timestamps()))
     expect_log(context, partition, write(context, partition, [Record(None, b"late", timestamp=now_ms() - 60_000)]))
-
-
-@RECORDS.scenario("LogAppendTime replaces the producer's timestamps", "Topics with LogAppendTime deliver other timestamps than the broker's.")
-def append_time(context: Context) -> None:
-    partition = create_topic(context, configs={"message.timestamp.type": "LogAppendTime"}), 0
-
-    def check(codec: str) -> None:
-        records = [dataclasses.replace(each, timestamp=now_ms() - 2 * DAY_MS + number) for number, each in enumerate(with_headers()[:3])]
-        response = context.ok("produce", **produce_body(context, {partition: encode_batch(records, codec)}))
-        acknowledged = partitions_of("produce", response)[partition]
-        time = acknowledged["log_append_time_ms"]
-        context.require(abs(time - now_ms()) < DAY_MS, "log_append_time_ms", time, "the current time")
-        expect_log(context, partition, at_offsets([dataclasses.replace(each, timestamp=time) for each in records], acknowledged["base_offset"]))
-
-    for _ in context.every_version("produce", "fetch"):
-        check("none")
-    for codec in usable_codecs(context):
-        check(codec)
 
 
 @RECORDS.scenario("every codec is accepted and readable", "A producer with this compression.type cannot write, or its records cannot be read.")

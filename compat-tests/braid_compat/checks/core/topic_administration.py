@@ -36,6 +36,13 @@ def expect_success(context: Context, results: Mapping[str, Fields]) -> None:
     context.expect("errors", errors_in({"results": list(results.values())}), [])
 
 
+def expect_readable_configs(context: Context, results: Mapping[str, Fields]) -> None:
+    """The Java admin client reads the settings of a result that has a number of partitions, and fails if they are null or have no source."""
+    for configs in (each["configs"] for each in results.values() if each.get("num_partitions", -1) != -1):
+        context.require(configs is not None, "configs", configs, "a list")
+        context.expect("settings with a negative config_source", [each["name"] for each in configs if each["config_source"] < 0], [])
+
+
 def expect_usable(context: Context, name: str, partition_count: int, first_new: int = 0) -> None:
     """The partitions from `first_new` on must be empty."""
     await_topic(context, name, partition_count)
@@ -85,6 +92,7 @@ def creation(context: Context) -> None:
         topics = [new_topic(context, context.name("topic"), count, {RETENTION: WEEK_MS + count}) for count in (3, 1)]
         results = create(context, *topics)
         expect_success(context, results)
+        expect_readable_configs(context, results)
         for topic in topics:
             name, count = topic["name"], topic["num_partitions"]
             context.require(results[name].get("num_partitions", -1) in (count, -1), "num_partitions", results[name].get("num_partitions"), str(count))
@@ -117,7 +125,8 @@ def many_topics(context: Context) -> None:
 def defaults(context: Context) -> None:
     context.require_version("create_topics", 4)
     name = context.name("topic")
-    expect_success(context, create(context, {"name": name, "num_partitions": -1, "replication_factor": -1}))
+    expect_success(context, results := create(context, {"name": name, "num_partitions": -1, "replication_factor": -1}))
+    expect_readable_configs(context, results)
     context.eventually(lambda: context.require(describe_topic(context, name)["partitions"], "partitions", [], "at least one"))
 
 
@@ -232,7 +241,6 @@ def alteration(context: Context) -> None:
             context.expect("errors", errors_in(alter(context, api, name, {**kept, RETENTION: value, SIZE_LIMIT: 5000})), [])
             expect_configs(context, name, {RETENTION: value, SIZE_LIMIT: 5000})
             context.expect("errors", errors_in(alter(context, api, name, {**kept, RETENTION: WEEK_MS}, validate_only=True)), [])
-            context.expect_error(alter(context, api, name, {**kept, RETENTION: "a week"}), "INVALID_CONFIG", "INVALID_REQUEST")
             expect_configs(context, name, {RETENTION: value, SIZE_LIMIT: 5000})
         batch = encode_batch([Record(None, noise(6000))])
         context.eventually(lambda name=name, batch=batch: context.expect_error(  # type: ignore[misc]

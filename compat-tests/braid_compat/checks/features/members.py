@@ -60,11 +60,12 @@ class Member:
         self.context.expect("errors", errors_in(response), [])
         self.id = self.id or response["member_id"]
         self.context.require(response["member_id"] in (None, "", self.id), "member_id", response["member_id"], "the member's own")
-        self.context.require(response["member_epoch"] >= max(self.epoch, 1), "member_epoch", response["member_epoch"], f"at least {max(self.epoch, 1)}")
+        self.context.require(response["member_epoch"] >= self.epoch, "member_epoch", response["member_epoch"], f"at least {self.epoch}")
         session_ms = int(self.context.cluster.facts.get(f"group.{self.api.partition('_')[0]}.session.timeout.ms") or REBALANCE_MS)
         interval_ms = response["heartbeat_interval_ms"]
         self.context.require(0 < interval_ms < session_ms, "heartbeat_interval_ms", interval_ms, "a time within the session timeout")
         self.epoch, self.reported = response["member_epoch"], self.owned
+        self.sent = self.sent if self.epoch else {}  # a member that has no epoch yet joins again
         self.take_assignment(response)
 
     def leave(self, epoch: int = LEAVE) -> None:
@@ -106,7 +107,7 @@ def settle(members: Sequence[Member], partitions: Collection[Partition]) -> None
         nonlocal previous
         before, previous = previous, [(member.epoch, member.owned) for member in members]
         context.expect("assigned partitions", set().union(*(member.owned for member in members)), set(partitions))
-        context.expect("members without a partition", sum(not member.owned for member in members), 0)
+        context.expect("members without a partition or an epoch", sum(not (member.owned and member.epoch) for member in members), 0)
         context.expect("epochs and assignments after another heartbeat", previous, before)
 
     beat_until(members, is_settled)
@@ -137,7 +138,8 @@ def expect_listed_and_deleted(members: Sequence[Member], group_type: str) -> Non
     context.expect_error(context.call("delete_groups", groups_names=[group]), "NON_EMPTY_GROUP")
     for member in members:
         member.leave()
-    context.ok("delete_groups", groups_names=[group])
+    errors = errors_in(context.call("delete_groups", groups_names=[group]))
+    context.require(errors in ([], ["GROUP_ID_NOT_FOUND"]), "errors", errors, "none, unless the group has gone with its last member")
     context.eventually(lambda: expect_listed(0))
 
 

@@ -12,10 +12,10 @@ from braid_compat.checks.features.transactional_producer import Producer, newest
 from braid_compat.checks.offsets import new_group_id
 from braid_compat.checks.partitions import Partition, expect_records, some_records, write
 from braid_compat.checks.scenario import Feature
-from braid_compat.checks.topics import create_partitions, create_topic
+from braid_compat.checks.topics import create_topic, create_whole_topic
 from braid_compat.client.guard import GROUP
 from braid_compat.protocol.records import Record
-from braid_compat.results import FEATURES
+from braid_compat.results import FEATURES, NotRun
 
 RENEW_VERSION, RECORD_LIMIT = 2, 1  # the version of ShareFetch that also has acquire modes, and the mode that splits batches
 CONFIG_APIS = ("describe_configs", "incremental_alter_configs")
@@ -30,6 +30,8 @@ SHARE_GROUPS = Feature("share groups", FEATURES, (ShareMember.api, "share_fetch"
 
 
 def joined(context: Context, group: str, partition: Partition) -> ShareConsumer:
+    if len(context.client.topic(partition[0]).leaders) > 1:
+        raise NotRun("a topic with one partition cannot be created without CreateTopics")
     consumer = ShareConsumer(context, group, partition)
     settle([consumer], [partition])
     return consumer
@@ -158,7 +160,7 @@ def offsets(context: Context) -> None:
                        "A partition has no share consumer, or tools show a wrong picture of the group.",
                        optional_apis=("share_group_describe", "list_groups", "delete_groups"))
 def administration(context: Context) -> None:
-    partitions, group = create_partitions(context, 3), new_group_id(context)
+    partitions, group = create_whole_topic(context, 3), new_group_id(context)
     leaving, *staying = (ShareMember(context, group, partitions[0][0]) for _ in range(3))
     settle([leaving, *staying], partitions)
     leaving.leave()

@@ -68,8 +68,8 @@ class Producer:
         """Returns the records at their acknowledged offsets. With `repeat`, the request is sent again as after a lost response."""
         records = {partition: content or some_records(2) for partition in partitions}
         results = partitions_of("produce", self._succeeded(self.try_write(records, codec)))
-        if repeat:
-            self._succeeded(self.try_write(records, codec))
+        if repeat:  # clients take DUPLICATE_SEQUENCE_NUMBER for a success
+            self.context.expect("errors", [each for each in errors_in(self.try_write(records, codec)) if each != "DUPLICATE_SEQUENCE_NUMBER"], [])
         for partition in partitions:
             self._sequences[partition] = self._sequences.get(partition, 0) + len(records[partition])
         return {partition: at_offsets(records[partition], results[partition]["base_offset"]) for partition in partitions}

@@ -216,8 +216,9 @@ def fencing(context: Context) -> None:
         history.committed(new.write(partition))
         context.expect_error(old.try_end(committed=True), *FENCED)
         new.commit()
-        if old.version_of("init_producer_id") >= EPOCH_BUMP_VERSION:
-            context.expect_error(old.try_initialize(), *FENCED)
+        if old.version_of("init_producer_id") >= EPOCH_BUMP_VERSION:  # a broker that lets the old instance recover must fence the new one
+            recovery = old.try_initialize()
+            context.expect_error(recovery if errors_in(recovery) else new.try_write({partition: some_records(1)}), *FENCED)
     history.verify()
 
 
@@ -248,20 +249,21 @@ def descriptions(context: Context) -> None:
     write(context, (topic, index), some_records(1))
     first_open = producer.write((topic, index))[topic, index][0].offset
 
-    def expect_state(state: str, start_offset: int) -> None:
+    def expect_state(is_open: bool) -> None:
         described, = context.ok("describe_transactions", transactional_ids=[name])["transaction_states"]
-        context.expect("transaction", [described[key] for key in ("transaction_state", "producer_id", "producer_epoch", "transaction_timeout_ms")],
-                       [state, producer.id, producer.epoch, TIMEOUT_MS])
-        if state == "Ongoing":
+        states = ("Ongoing",) if is_open else ("CompleteCommit", "Empty")
+        context.require(described["transaction_state"] in states, "transaction_state", described["transaction_state"], " or ".join(states))
+        context.expect("transaction", [described[key] for key in ("producer_id", "producer_epoch", "transaction_timeout_ms")],
+                       [producer.id, producer.epoch, TIMEOUT_MS])
+        if is_open:
             context.expect("partitions of the transaction", described["topics"], [{"topic": topic, "partitions": [index]}])
         for _ in context.every_version("list_transactions"):
             listed = context.ok("list_transactions", state_filters=["Ongoing"], producer_id_filters=[producer.id])["transaction_states"]
-            context.expect("whether it is listed as ongoing", name in [each["transactional_id"] for each in listed], state == "Ongoing")
+            context.expect("whether it is listed as ongoing", name in [each["transactional_id"] for each in listed], is_open)
         active = partitions_of("describe_producers", context.ok("describe_producers", topics=[{"name": topic, "partition_indexes": [index]}]))
-        context.expect("producers and the starts of their transactions",
-                       [(each["producer_id"], each["current_txn_start_offset"]) for each in active[topic, index]["active_producers"]],
-                       [(producer.id, start_offset)])
+        starts = [(each["producer_id"], each["current_txn_start_offset"]) for each in active[topic, index]["active_producers"]]
+        context.expect("producers and the starts of their open transactions", [each for each in starts if each[1] >= 0], [(producer.id, first_open)] * is_open)
 
-    expect_state("Ongoing", first_open)
+    context.eventually(lambda: expect_state(is_open=True))
     producer.commit()
-    context.eventually(lambda: expect_state("CompleteCommit", -1))
+    context.eventually(lambda: expect_state(is_open=False))
