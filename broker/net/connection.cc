@@ -1,33 +1,21 @@
 #include "broker/net/connection.h"
 
-#include <linux/sockios.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <poll.h>
-#include <sys/ioctl.h>
-#include <sys/socket.h>
-
-#include <array>
 #include <boost/asio/as_tuple.hpp>
-#include <boost/asio/buffer.hpp>
 #include <boost/asio/error.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/use_awaitable.hpp>
-#include <span>
 #include <utility>
 
 #include "broker/api/node.h"
 #include "broker/config/endpoint.h"
 #include "broker/limits.h"
 #include "broker/logging/log.h"
+#include "broker/net/limits.h"
+#include "broker/net/socket_close.h"
 #include "broker/partition/read/mapped_reads.h"
 #include "broker/peer/peers.h"
-#include "broker/runtime/backoff.h"
 #include "broker/runtime/client_scheduler.h"
-#include "broker/runtime/timer.h"
-#include "broker/runtime/workers.h"
 #include "broker/security/sasl/authentication.h"
-#include "broker/transport/mapped_write.h"
 
 namespace braid::broker {
 namespace {
@@ -36,404 +24,271 @@ namespace asio = boost::asio;
 using boost::system::error_code;
 
 constexpr auto kAsTuple = asio::as_tuple(asio::use_awaitable);
-
-bool would_block(const error_code& error) {
-  return error == asio::error::would_block || error == asio::error::try_again;
-}
-
-/// Bytes, and one for the end mark, that the client's kernel has not confirmed yet.
-int unconfirmed_bytes(asio::ip::tcp::socket& socket) {
-  int bytes = 0;
-  return ::ioctl(socket.native_handle(), SIOCOUTQ, &bytes) == 0 ? bytes : 0;
-}
-
-/// Whether the kernel has ended the connection. A read does not report a reset that follows the client's FIN, and the
-/// bytes that it discarded still count as unconfirmed.
-bool is_disconnected(asio::ip::tcp::socket& socket) {
-  tcp_info info{};
-  socklen_t size = sizeof info;
-  return ::getsockopt(socket.native_handle(), IPPROTO_TCP, TCP_INFO, &info, &size) == 0 && info.tcpi_state == TCP_CLOSE;
-}
-
-/// Whether the client has closed its side, even if unread bytes come first.
-bool has_hung_up(asio::ip::tcp::socket& socket) {
-  pollfd watched{.fd = socket.native_handle(), .events = POLLRDHUP, .revents = 0};
-  return ::poll(&watched, 1, 0) > 0;
-}
+constexpr const char* kClosedByClient = "the client closed it";
 
 }  // namespace
 
-Connection::Connection(asio::ip::tcp::socket socket, Peer peer, const ConnectionSettings& settings,
-                       Dispatcher& dispatcher, const protocol::Clock& clock, protocol::MutableBytes scratch)
-    : stream_(std::move(socket)),
-      socket_(stream_.socket()),
-      peer_(std::move(peer)),
-      clock_(clock),
-      scratch_(scratch),
-      room_(socket_.get_executor(), asio::steady_timer::time_point::max()),
-      request_bytes_(dispatcher.request_bytes()),
-      fetch_bytes_(dispatcher.fetch_bytes()),
-      peers_(dispatcher.node().peers),
-      mapped_reads_(dispatcher.node().mapped_reads),
-      session_(settings, dispatcher, clock.now()) {}
+Connection::Connection(asio::ip::tcp::socket socket, const ConnectionContext& context)
+    : context_(context),
+      scheduler_(ClientScheduler::of(context.loop)),
+      opened_at_(context.clock.now()),
+      stream_(std::move(socket)),
+      session_(context.settings, context.dispatcher, opened_at_),
+      input_(stream_),
+      writer_(stream_, session_.replies(), context),
+      wake_up_(context.loop, asio::steady_timer::time_point::max()) {}
 
-void Connection::identify(asio::io_context& loop) {
-  loop_ = &loop;
-  scheduler_ = &ClientScheduler::of(loop);
-  if (peer_.is_on_broker_listener) session_.expect_peer();
-  session_.identify({weak_from_this(), &loop}, peer_.listener, peer_.address, peer_.port);
+void Connection::identify(Peer peer) {
+  const ListenerSecurity* const security = context_.dispatcher.node().authentication.find(peer.listener);
+  session_.identify({weak_from_this(), &context_.loop}, std::move(peer));
+  writer_.set_owner(weak_from_this());
+  if (security == nullptr) return;
+  session_.require_login(*security, context_.login_bytes, context_.handshake_workers);
+  if (security->tls) handshake_ = std::make_unique<TlsHandshake>(stream_, *security->tls, *context_.handshake_workers);
 }
 
-void Connection::require_login(const ListenerSecurity& security, std::shared_ptr<ByteBudget> login_bytes,
-                               Workers* handshake_workers) {
-  pending_tls_ = security.tls.get();
-  handshake_workers_ = handshake_workers;
-  session_.require_login(security, std::move(login_bytes), handshake_workers, clock_.now());
-}
-
-void Connection::complete(ReplySlot slot, Completion completion) {
-  session_.complete(slot, std::move(completion), clock_.now());
-  settle_soon();
-}
-
-void Connection::took_effect(ReplySlot slot) {
-  session_.took_effect(slot);
-  settle_soon();
-}
-
-void Connection::settle_soon() {
-  if (settles_soon_) return;
-  settles_soon_ = true;
-  asio::post(room_.get_executor(), [self = shared_from_this()] {
-    self->settles_soon_ = false;
-    self->request_turn();
-  });
-}
-
-void Connection::request_turn() {
-  if (!socket_.is_open()) return;
-  if (!std::exchange(waits_for_turn_, true))
-    scheduler_->run(session_.account(), [self = shared_from_this()] { self->take_turn(); });
-  if (!waits_for_turn_ || waits_for_writable_ || !session_.replies().has_output()) return;
-  // A response ends work that has started, and frees its memory, so it does not wait behind new requests.
-  scheduler_->resume(session_.account(), [self = shared_from_this()] {
-    if (!self->waits_for_turn_ || !self->socket_.is_open()) return;
-    self->session_.end_turn();
-    self->settle();
-  });
-}
-
-void Connection::take_turn() {
-  waits_for_turn_ = false;
-  if (!socket_.is_open()) return;
-  const protocol::Instant now = clock_.now();
-  session_.begin_turn(now + kClientTurn);
-  session_.resume(now);
-  if (std::exchange(has_input_, false) && session_.wants_input()) read_input();
-  settle();
-  if (session_.wants_input()) room_.cancel();
-}
-
-void Connection::settle_at(protocol::Instant time) {
-  if (!pause_) pause_ = std::make_unique<asio::steady_timer>(room_.get_executor());
-  pause_->expires_after(time - clock_.now());
-  pause_->async_wait([weak = weak_from_this()](const error_code& cancelled) {
-    if (const auto self = weak.lock(); self && !cancelled) self->settle_soon();
-  });
+asio::awaitable<void> Connection::run() {
+  if (handshake_) co_await run_for_client(context_.loop, session_.account(), handshake());
+  while (is_active()) {
+    if (read_awaits_ == Awaited::kInput && session_.wants_input()) {
+      co_await prepare_read();
+    } else {
+      static_cast<void>(co_await wake_up_.async_wait(kAsTuple));  // it ends only by being cancelled
+    }
+  }
+  session_.close();
+  if (stream_.is_open()) co_await linger(stream_.socket(), context_.scratch);
+  close();
 }
 
 asio::awaitable<void> Connection::handshake() {
-  protocol::Result<HandshakeProgress> progress = HandshakeProgress::kWantsRead;
-  bool started = false;
-  const auto step = [&] {
-    if (closes_after_worker_) return;  // it timed out in the queue
-    SocketChannel& channel = stream_.channel();
-    const auto ready = std::exchange(started, true) ? protocol::ok() : channel.start_tls(*pending_tls_);
-    progress = ready.has_value() ? channel.continue_handshake() : ready.error();
-  };
-  while (progress.has_value() && *progress != HandshakeProgress::kDone) {
-    const auto event =
-        *progress == HandshakeProgress::kWantsRead ? asio::socket_base::wait_read : asio::socket_base::wait_write;
-    const auto [error] = co_await socket_.async_wait(event, kAsTuple);
-    if (error || !socket_.is_open()) co_return close();
-    on_worker_ = true;
-    co_await handshake_workers_->finish(*loop_, step);
-    on_worker_ = false;
-    if (closes_after_worker_) co_return close();
-  }
-  finish_handshake(progress.error());
-}
-
-void Connection::finish_handshake(const error_code& error) {
-  pending_tls_ = nullptr;
+  const error_code error = co_await handshake_->run(context_.loop);
+  handshake_.reset();
+  if (error == asio::error::operation_aborted) co_return close();
   if (!error) {
-    session_.tls_established(stream_.channel().peer_subject());
+    session_.tls_established(stream_.channel().peer_subject(), context_.clock.now());
   } else if (error == asio::error::eof) {
-    session_.break_off("the client closed it");
+    session_.break_off(kClosedByClient);
   } else {
     session_.fail_login(std::string("TLS handshake failed: ").append(error.message()));
   }
   settle();
 }
 
-asio::awaitable<void> Connection::run() {
-  if (pending_tls_ != nullptr) co_await run_for_client(*loop_, session_.account(), handshake());
-  while (socket_.is_open()) {
-    if (finishing_) {
-      co_await linger();
-    } else if (session_.wants_input() && !has_input_) {
-      co_await read_once();
-    } else {
-      co_await wait_for_room();
-    }
-  }
-  session_.discard_input();
-}
-
-asio::awaitable<void> Connection::read_once() {
+asio::awaitable<void> Connection::prepare_read() {
   // A client that sends nothing must neither reserve memory nor queue for it.
-  const bool needs_memory = session_.lacking_bytes() > 0 || request_bytes_.is_short() ||
-                            request_bytes_.used_bytes() >= request_bytes_.limit_bytes();
-  const error_code wait_error = co_await input_.wait(*loop_, needs_memory);
-  if (wait_error || !socket_.is_open() || !session_.wants_input()) co_return;
-  if (!session_.take_memory(clock_.now())) {
-    co_await wait_for_memory();
-    if (!socket_.is_open() || !session_.wants_input()) co_return;
-  }
-  has_input_ = true;
+  const ByteBudget& budget = context_.dispatcher.request_bytes();
+  const bool needs_memory =
+      session_.reader().lacking_bytes() > 0 || budget.is_short() || budget.used_bytes() >= budget.limit_bytes();
+  const error_code wait_error = co_await input_.wait(context_.loop, needs_memory);
+  if (wait_error || !is_active() || !session_.wants_input()) co_return;
+  if (!session_.take_memory(context_.clock.now())) co_return queue_for_memory();
+  read_awaits_ = Awaited::kTurn;
   request_turn();
 }
 
+void Connection::queue_for_memory() {
+  ByteBudget& budget = context_.dispatcher.request_bytes();
+  const std::size_t bytes = session_.reader().lacking_bytes();
+  read_awaits_ = Awaited::kMemory;
+  budget.wait(bytes, session_.reader().held_bytes(), context_.loop, [weak = weak_from_this(), bytes, &budget] {
+    const auto self = weak.lock();
+    if (!self) return budget.give_back(bytes);
+    self->session_.took_memory(bytes, self->context_.clock.now());
+    self->read_awaits_ = Awaited::kTurn;
+    self->request_turn();
+  });
+}
+
 void Connection::read_input() {
-  const protocol::MutableBytes own = session_.own_room();
-  const protocol::MutableBytes into = own.empty() ? session_.shared_room(scratch_) : own;
+  const protocol::MutableBytes own = session_.reader().own_room();
+  const protocol::MutableBytes into = own.empty() ? session_.reader().shared_room(context_.scratch) : own;
   const protocol::Result<std::size_t> bytes = input_.read(into);
   if (bytes.has_value() && *bytes == 0) return;
   if (bytes.has_error()) {
     const error_code error = bytes.error();
-    session_.break_off(error == asio::error::eof ? "the client closed it" : error.message());
+    session_.break_off(error == asio::error::eof ? kClosedByClient : error.message());
   } else if (own.empty()) {
-    session_.received_elsewhere(into.first(*bytes), clock_.now());
+    session_.received_elsewhere(into.first(*bytes), context_.clock.now());
   } else {
-    session_.received_in_room(*bytes, clock_.now());
+    session_.received_in_room(*bytes, context_.clock.now());
   }
 }
 
-asio::awaitable<void> Connection::wait_for_room() {
-  static_cast<void>(co_await room_.async_wait(kAsTuple));  // cancelling it is how it is woken
+void Connection::complete(ReplySlot slot, Completion completion) {
+  session_.complete(slot, std::move(completion), context_.clock.now());
+  settle_soon();
 }
 
-/// Others have the memory: this client is not read until its turn has come.
-asio::awaitable<void> Connection::wait_for_memory() {
-  const std::size_t bytes = session_.lacking_bytes();
-  waits_for_memory_ = true;
-  request_bytes_.wait(bytes, session_.held_bytes(), *loop_, [weak = weak_from_this(), bytes, &budget = request_bytes_] {
-    const auto self = weak.lock();
-    if (!self) return budget.give_back(bytes);
-    self->waits_for_memory_ = false;
-    self->session_.took_memory(bytes, self->clock_.now());
-    self->room_.cancel();
+void Connection::took_effect(ReplySlot slot) {
+  session_.pipeline().took_effect(slot);
+  settle_soon();
+}
+
+void Connection::request_turn() {
+  if (!is_active()) return;
+  if (!std::exchange(waits_for_turn_, true))
+    scheduler_.run(session_.account(), [self = shared_from_this()] { self->take_turn(); });
+  if (!waits_for_turn_ || waits_for_writable_ || !session_.replies().has_output()) return;
+  // A response ends work that has started, and frees its memory, so it does not wait behind new requests.
+  scheduler_.resume(session_.account(), [self = shared_from_this()] {
+    if (!self->waits_for_turn_) return;
+    self->session_.pipeline().end_turn();
+    self->settle();
   });
-  while (waits_for_memory_ && socket_.is_open() && !finishing_)
-    static_cast<void>(co_await room_.async_wait(kAsTuple));  // cancelling it is how it is woken
+}
+
+void Connection::take_turn() {
+  waits_for_turn_ = false;
+  if (!is_active()) return;
+  const protocol::Instant now = context_.clock.now();
+  session_.pipeline().begin_turn(now + kClientTurn);
+  session_.resume(now);
+  if (read_awaits_ == Awaited::kTurn) {
+    read_awaits_ = Awaited::kInput;
+    if (session_.wants_input()) read_input();
+  }
+  settle();
+  if (session_.wants_input()) wake_up_.cancel();
 }
 
 void Connection::settle() {
-  if (const auto& ending = session_.ending(); ending && clock_.now() < ending->not_before)
+  if (!is_active()) return;
+  if (const Ending* ending = session_.ending(); ending != nullptr && context_.clock.now() < ending->not_before)
     return settle_at(ending->not_before);
   const bool all_sent = send_ready();
   if (session_.is_muted()) settle_at(session_.client().muted_until);
   if (session_.needs_turn() && !waits_for_turn_) settle_soon();
-  if (session_.becomes_stream()) {
-    hand_over();
-  } else if (session_.ending() || session_.drained()) {
-    finish();
-  } else if (!all_sent && !is_reloading_) {
-    send_when_writable();
+  if (session_.ending() != nullptr || session_.drained()) {
+    const bool is_stream = session_.state() == ConnectionState::kHandingOver && session_.reader().kept().empty();
+    return is_stream ? hand_over() : finish();
   }
+  if (!all_sent && !writer_.awaits_disk()) send_when_writable();
 }
 
-void Connection::hand_over() {
-  const protocol::Result<void> handed = peers_.hand_over(std::move(stream_));
-  session_.end({false, handed.has_value() ? "it became a replication stream" : handed.error().message()});
-  room_.cancel();
+void Connection::settle_soon() {
+  if (std::exchange(settles_soon_, true)) return;
+  asio::post(wake_up_.get_executor(), [self = shared_from_this()] {
+    self->settles_soon_ = false;
+    self->request_turn();
+  });
+}
+
+void Connection::settle_at(protocol::Instant time) {
+  if (!pause_) pause_ = std::make_unique<asio::steady_timer>(context_.loop);
+  pause_->expires_after(time - context_.clock.now());
+  pause_->async_wait([weak = weak_from_this()](const error_code& cancelled) {
+    if (const auto self = weak.lock(); self && !cancelled) self->settle_soon();
+  });
 }
 
 bool Connection::send_ready() {
   while (session_.replies().has_output()) {
-    const protocol::Result<std::size_t> bytes =
-        session_.replies().first_files().empty() ? write_from_memory() : write_from_files();
-    if (bytes.has_error()) {
-      session_.end({false, bytes.error().message()});
-      return true;
+    const protocol::Result<std::size_t> bytes = writer_.write();
+    if (bytes.has_value()) {
+      if (*bytes == 0) return false;
+      input_.wrote();
+      session_.sent(*bytes, context_.clock.now());
+      continue;
     }
-    if (*bytes == 0) return false;
-    input_.wrote();
-    session_.sent(*bytes, clock_.now());
+    if (writer_.read_failure().empty()) {
+      session_.end({false, bytes.error().message()});
+    } else if (!close_if_abandoned()) {
+      // The response's size has been sent, so it cannot carry an error any more. The client's next fetch gets one.
+      log(LogLevel::kError, "net", "cannot send records from their file; closing the connection",
+          {{"peer", host_and_port(session_.peer().address, session_.peer().port)}, {"cause", writer_.read_failure()}});
+      abort(writer_.read_failure());
+    }
+    break;
   }
-  return true;
-}
-
-protocol::Result<std::size_t> Connection::write_from_memory() {
-  std::array<protocol::ByteView, kGatheredRepliesMax> ready;
-  const std::size_t count = session_.replies().gather(ready);
-  return stream_.try_write(std::span(ready).first(count));
-}
-
-protocol::Result<std::size_t> Connection::write_from_files() {
-  if (!stream_.is_open()) return error_code(asio::error::operation_aborted);
-  if (is_reloading_) return std::size_t{0};
-  std::array<protocol::ByteView, kMappedPiecesMax> ready;
-  const std::size_t count = session_.replies().gather(ready);
-  const storage::MappingSet& files = session_.replies().first_files();
-  const Residency residency =
-      std::exchange(has_reloaded_, false) ? Residency::kAssumed : residency_of(files, clock_.now());
-  const protocol::Result<MappedWrite> written =
-      write_mapped(stream_.channel(), std::span(ready).first(count), files, residency, mapped_reads_.fetch_bytes());
-  if (written.has_error()) {
-    if (is_unreadable(written.error())) give_up_unreadable(written.error().message());
-    return written.error();
-  }
-  if (written->needs_reload) reload();
-  return written->bytes;
-}
-
-void Connection::reload() {
-  is_reloading_ = true;
-  const ReplyQueue& replies = session_.replies();
-  mapped_reads_.reload(replies.first_files(), replies.next_holes(kMappedWriteBytesMax), *loop_,
-                       [weak = weak_from_this()](bool is_intact) {
-                         const auto self = weak.lock();
-                         if (!self) return;
-                         if (!is_intact) return self->give_up_unreadable("a batch is corrupt or unreadable");
-                         self->is_reloading_ = false;
-                         self->has_reloaded_ = true;
-                         self->settle_soon();
-                       });
-}
-
-// The response's size has been sent, so it cannot carry an error any more. The client's next fetch gets one.
-void Connection::give_up_unreadable(const std::string& cause) {
-  if (give_up_if_abandoned()) return;
-  log(LogLevel::kError, "net", "cannot send records from their file; closing the connection",
-      {{"peer", host_and_port(peer_.address, peer_.port)}, {"cause", cause}});
-  session_.end({false, cause});
-  close();
-}
-
-bool Connection::give_up_if_abandoned() {
-  const auto is_abandoned = [this](const storage::MappingSet& files) { return mapped_reads_.has_abandoned(files); };
-  if (!socket_.is_open() || !session_.replies().any_files(is_abandoned)) return false;
-  mapped_reads_.count_abandoned_response();
-  log(LogLevel::kWarning, "net", "closing a connection whose unread response keeps deleted log files",
-      {{"peer", host_and_port(peer_.address, peer_.port)},
-       {"limits", "fetch.deleted.files.max.bytes, fetch.deleted.files.max.ms"}});
-  session_.end({false, "its response kept deleted log files"});
-  close();
   return true;
 }
 
 void Connection::send_when_writable() {
-  if (waits_for_writable_) return;
-  waits_for_writable_ = true;
-  socket_.async_wait(asio::socket_base::wait_write, [self = shared_from_this()](const error_code& error) {
+  if (std::exchange(waits_for_writable_, true)) return;
+  stream_.socket().async_wait(asio::socket_base::wait_write, [self = shared_from_this()](const error_code& error) {
     self->waits_for_writable_ = false;
     if (!error) self->request_turn();
   });
 }
 
-// A kernel that closes a socket over input that nobody read, or that gets more of it afterwards, resets the connection:
-// the client may lose replies that we count as sent.
-void Connection::finish() {
-  if (finishing_ || !socket_.is_open()) return;
-  if (pending_tls_ != nullptr) return close();
-  error_code error;
-  const bool all_is_said = unconfirmed_bytes(socket_) == 0 && socket_.available(error) == 0;
-  stream_.channel().announce_close();
-  if (!all_is_said) socket_.shutdown(asio::socket_base::shutdown_send, error);
-  if (all_is_said || error) {
-    close();
-    return;
-  }
-  finishing_ = true;
-  socket_.cancel(error);  // wakes run() where it waits for input
-  room_.cancel();
-}
-
-asio::awaitable<void> Connection::linger() {
-  // Nothing signals that the last byte is confirmed, so the socket is polled.
-  Backoff backoff(std::chrono::milliseconds(1), std::chrono::milliseconds{kClosePollMsMax});
-  std::chrono::milliseconds waited{0};
-  constexpr int kEndMarkOnly = 1;
-  while (socket_.is_open() && waited < std::chrono::milliseconds(kCloseLingerMsMax)) {
-    const std::optional<std::size_t> dropped = discard_input();
-    if (!dropped || is_disconnected(socket_) || (*dropped == 0 && unconfirmed_bytes(socket_) <= kEndMarkOnly)) break;
-    waited += backoff.pause();
-    co_await delay(backoff.next());
-    if (*dropped > 0) backoff.reset();
-  }
-  close();
-}
-
-std::optional<std::size_t> Connection::discard_input() {
-  error_code error;
-  const std::size_t dropped = socket_.read_some(asio::buffer(scratch_.data(), scratch_.size()), error);
-  if (!error || would_block(error) || error == asio::error::eof) return dropped;  // its side may be over, ours not
-  return std::nullopt;
-}
-
 void Connection::check_deadline(protocol::Instant now) {
-  if (give_up_if_abandoned()) return;
+  if (close_if_abandoned()) return;
   if (input_.check_for_reset()) settle_soon();
-  if (session_.login_timed_out(now)) {
+  if (const Login* login = session_.login(); login != nullptr && login->has_timed_out(now)) {
     session_.fail_login("the client did not authenticate within connections.authentication.timeout.ms");
-    return close();
+    close();
+  } else if (waits_for_turn_) {
+    session_.restart_rate(now);  // the delay is not the client's
+  } else if (const char* reason = find_overdue(now)) {
+    session_.break_off(reason);
+    close();
   }
-  if (waits_for_turn_) return session_.restart_rates(now);  // the delay is not the client's
-  if (request_bytes_.is_short() && session_.wastes_memory(now))
-    return give_up("the client sends its request too slowly while request memory is exhausted");
-  if (fetch_bytes_.is_short() && session_.takes_too_slowly(now))
-    return give_up("the client reads responses too slowly while fetch memory is exhausted");
-  if (session_.holds_scarce_pipeline_memory() && session_.takes_too_slowly(now))
-    return give_up("the client reads responses too slowly while the memory for pipelined requests is short");
-  if (session_.is_blocked_by_parked_request(now) && has_hung_up(socket_)) return give_up("the client closed it");
-  const auto deadline = session_.deadline();
-  if (!deadline || now < *deadline) return;
-  give_up("idle timeout");
+}
+
+const char* Connection::find_overdue(protocol::Instant now) {
+  const RequestPipeline& pipeline = session_.pipeline();
+  if (context_.dispatcher.request_bytes().is_short() && session_.sends_too_slowly(now))
+    return "the client sends its request too slowly while request memory is exhausted";
+  if (context_.dispatcher.fetch_bytes().is_short() && session_.reads_too_slowly(now))
+    return "the client reads responses too slowly while fetch memory is exhausted";
+  if (pipeline.holds_scarce_memory() && session_.reads_too_slowly(now))
+    return "the client reads responses too slowly while the memory for pipelined requests is short";
+  // Reading has stopped behind a long Fetch or JoinGroup, so no read would notice that the client has left.
+  const bool is_parked = session_.reader().has_waiting_request() && pipeline.has_running() && !pipeline.is_pipelined();
+  if (is_parked && now - session_.active_at() >= kParkedHangupCheckAfter && has_hung_up(stream_.socket()))
+    return kClosedByClient;
+  const std::optional<protocol::Instant> deadline = session_.deadline();
+  return deadline && now >= *deadline ? "idle timeout" : nullptr;
+}
+
+bool Connection::close_if_abandoned() {
+  MappedReads& reads = context_.dispatcher.node().mapped_reads;
+  const auto is_abandoned = [&reads](const storage::MappingSet& files) { return reads.has_abandoned(files); };
+  if (!stream_.is_open() || !session_.replies().any_files(is_abandoned)) return false;
+  reads.count_abandoned_response();
+  log(LogLevel::kWarning, "net", "closing a connection whose unread response keeps deleted log files",
+      {{"peer", host_and_port(session_.peer().address, session_.peer().port)},
+       {"limits", "fetch.deleted.files.max.bytes, fetch.deleted.files.max.ms"}});
+  abort("its response kept deleted log files");
+  return true;
 }
 
 std::optional<protocol::Instant> Connection::idle_since() const {
-  if (waits_for_turn_ || waits_for_memory_ || on_worker_ || !socket_.is_open()) return std::nullopt;
-  return session_.idle_since();
+  const bool awaits_broker =
+      waits_for_turn_ || read_awaits_ == Awaited::kMemory || (handshake_ && handshake_->is_on_worker());
+  if (awaits_broker || !stream_.is_open() || !session_.is_idle()) return std::nullopt;
+  return session_.active_at();
 }
 
-void Connection::evict() {
-  session_.end({false, "it was idle while the broker had no file descriptor for a new connection"});
-  close();
-}
-
-void Connection::drain() {
-  session_.drain();
+void Connection::drain(std::string reason) {
+  session_.drain(std::move(reason));
   settle();
 }
 
-void Connection::abort() {
-  session_.end({false, "the broker is shutting down"});
+void Connection::abort(std::string reason) {
+  session_.end({false, std::move(reason)});
   close();
 }
 
-void Connection::give_up(std::string reason) {
-  session_.break_off(std::move(reason));
-  close();
+void Connection::hand_over() {
+  const protocol::Result<void> handed = context_.dispatcher.node().peers.hand_over(std::move(stream_));
+  session_.end({false, handed.has_value() ? "it became a replication stream" : handed.error().message()});
+  wake_up_.cancel();
+}
+
+void Connection::finish() {
+  session_.close();
+  if (handshake_ || !stream_.is_open() || !shut_down_sending(stream_)) return close();
+  error_code ignored;                // it fails only for a closed socket
+  stream_.socket().cancel(ignored);  // run() lingers, wherever it waits now
+  wake_up_.cancel();
 }
 
 void Connection::close() {
-  if (on_worker_) {
-    closes_after_worker_ = true;
-    return;
-  }
+  if (handshake_ && !handshake_->cancel()) return;
   stream_.close();
-  room_.cancel();
+  wake_up_.cancel();
 }
 
 }  // namespace braid::broker

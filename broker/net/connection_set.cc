@@ -8,10 +8,10 @@
 #include "broker/config/resource_plan.h"
 #include "broker/limits.h"
 #include "broker/logging/log.h"
+#include "broker/net/connection.h"
 #include "broker/net/limits.h"
 #include "broker/runtime/client_scheduler.h"
 #include "broker/runtime/spawn.h"
-#include "broker/security/sasl/authentication.h"
 
 namespace braid::broker {
 namespace {
@@ -19,12 +19,20 @@ namespace {
 namespace asio = boost::asio;
 using boost::system::error_code;
 
+constexpr const char* kShuttingDown = "the broker is shutting down";
+
 /// Often enough that no connection outlives its deadline by much more than a quarter of it.
 std::chrono::milliseconds sweep_period(const ConnectionSettings& settings) {
   constexpr auto kNever = std::chrono::milliseconds::max();
   const auto shortest = std::min(settings.first_request_max.value_or(kNever), settings.idle_max.value_or(kNever));
   return std::clamp(shortest / 4, std::chrono::milliseconds(kSweepPeriodMsMin),
                     std::chrono::milliseconds(kSweepPeriodMsMax));
+}
+
+/// The running requests of a deep pipeline hold memory even after their socket is closed.
+bool awaits_deep_pipeline(const Connection& connection) {
+  const RequestPipeline& pipeline = connection.session().pipeline();
+  return pipeline.is_deep() && pipeline.has_running();
 }
 
 }  // namespace
@@ -41,21 +49,19 @@ ConnectionSet::ConnectionSet(asio::io_context& loop, const ConnectionSettings& s
       sweep_period_(sweep_period(settings)),
       dispatcher_(apis, facts, node),
       scratch_(kReceiveScratchBytes),
-      sweep_timer_(loop) {
+      sweep_timer_(loop),
+      context_{loop, settings, clock, dispatcher_, scratch_, login_bytes_, handshake_workers_} {
   ClientScheduler::of(loop).use_clock(clock);
 }
 
 void ConnectionSet::add(asio::ip::tcp::socket socket, Peer peer) {
   ++accepted_;
   prepare(socket);
-  auto connection = std::make_shared<Connection>(std::move(socket), std::move(peer), settings_, dispatcher_, clock_,
-                                                 protocol::MutableBytes(scratch_));
-  connection->identify(loop_);
-  if (const ListenerSecurity* const security = dispatcher_.node().authentication.find(connection->peer().listener))
-    connection->require_login(*security, login_bytes_, handshake_workers_);
+  auto connection = std::make_shared<Connection>(std::move(socket), context_);
+  connection->identify(std::move(peer));
   connections_.insert(connection);
   start(connection);
-  if (draining_) connection->drain();
+  if (draining_) connection->drain(kShuttingDown);
   sweep_later();
 }
 
@@ -81,27 +87,25 @@ void ConnectionSet::start(std::shared_ptr<Connection> connection) {
 
 void ConnectionSet::finished(const std::shared_ptr<Connection>& connection) {
   connections_.erase(connection);
-  if (connection->session().awaits_deep_pipeline()) closed_pipelines_.push_back(connection);
+  if (awaits_deep_pipeline(*connection)) closed_pipelines_.push_back(connection);
   log_ending(*connection);
-  events_.closed(connection->peer());
+  events_.closed(connection->session().peer());
   report_if_drained();
 }
 
 void ConnectionSet::log_ending(const Connection& connection) {
-  const Peer& peer = connection.peer();
-  const auto& ending = connection.session().ending();
-  const char* const drain_reason = draining_ ? "the broker is shutting down" : "the broker's metadata may be outdated";
-  const std::string reason = ending ? ending->reason : drain_reason;
-  if (!ending || !ending->misbehaved) {
+  const Peer& peer = connection.session().peer();
+  const Ending& ending = *connection.session().ending();
+  if (!ending.misbehaved) {
     if (!log_is_on(LogLevel::kDebug)) return;
     log(LogLevel::kDebug, "net", "closed a connection",
-        {{"listener", peer.listener}, {"peer", host_and_port(peer.address, peer.port)}, {"reason", reason}});
+        {{"listener", peer.listener}, {"peer", host_and_port(peer.address, peer.port)}, {"reason", ending.reason}});
     return;
   }
   ++misbehaved_;
   const auto left_out = misbehaviour_rate_.admit(clock_.now());
   if (!left_out) return;
-  log(LogLevel::kWarning, "net", "closed a connection: " + reason,
+  log(LogLevel::kWarning, "net", "closed a connection: " + ending.reason,
       {{"listener", peer.listener},
        {"peer", host_and_port(peer.address, peer.port)},
        {"client", connection.session().client().software_name},
@@ -117,7 +121,7 @@ void ConnectionSet::tell_left_out(std::int64_t lines) {
 void ConnectionSet::drain() {
   draining_ = true;
   const std::vector<std::shared_ptr<Connection>> all(connections_.begin(), connections_.end());
-  for (const auto& connection : all) connection->drain();
+  for (const auto& connection : all) connection->drain(kShuttingDown);
   report_if_drained();
 }
 
@@ -125,14 +129,14 @@ void ConnectionSet::force_reconnects() {
   const protocol::Instant latest = clock_.now() - kReconnectAgeMin;
   const std::vector<std::shared_ptr<Connection>> all(connections_.begin(), connections_.end());
   for (const auto& connection : all)
-    if (connection->opened_at() <= latest) connection->drain();
+    if (connection->opened_at() <= latest) connection->drain("the broker's metadata may be outdated");
 }
 
 void ConnectionSet::log_undrained() const {
   std::size_t logged = 0;
   for (const auto& connection : connections_) {
     if (logged++ == kLoggedUndrainedConnectionsMax) return;
-    const Peer& peer = connection->peer();
+    const Peer& peer = connection->session().peer();
     const Session& session = connection->session();
     log(LogLevel::kWarning, "net", "a connection has not received all its responses",
         {{"listener", peer.listener},
@@ -144,7 +148,7 @@ void ConnectionSet::log_undrained() const {
 }
 
 void ConnectionSet::abort() {
-  for (const auto& connection : connections_) connection->abort();
+  for (const auto& connection : connections_) connection->abort(kShuttingDown);
 }
 
 void ConnectionSet::evict_idle() {
@@ -155,7 +159,8 @@ void ConnectionSet::evict_idle() {
       idle.emplace_back(*since, connection.get());
   const auto end = idle.begin() + static_cast<std::ptrdiff_t>(std::min(idle.size(), kEvictedConnectionsMax));
   std::ranges::nth_element(idle, end);
-  for (auto each = idle.begin(); each != end; ++each) each->second->evict();
+  for (auto each = idle.begin(); each != end; ++each)
+    each->second->abort("it was idle while the broker had no file descriptor for a new connection");
 }
 
 void ConnectionSet::add_to(std::map<std::int16_t, RequestSum>& requests, ConnectionFigures& figures) const {
@@ -163,13 +168,13 @@ void ConnectionSet::add_to(std::map<std::int16_t, RequestSum>& requests, Connect
   figures.accepted = accepted_;
   figures.misbehaved = misbehaved_;
   for (const auto& connection : connections_) {
-    const std::string& listener = connection->peer().listener;
+    const std::string& listener = connection->session().peer().listener;
     const ClientFacts& client = connection->session().client();
     const bool named = !client.software_name.empty();
     ++figures.by_listener[listener];
     ++figures.by_software[{listener, named ? client.software_name : "unknown",
                            named ? client.software_version : "unknown"}];
-    figures.receive_buffer_bytes += connection->session().buffered_bytes();
+    figures.receive_buffer_bytes += connection->session().reader().buffered_bytes();
     figures.reply_bytes_queued += connection->session().replies().queued_bytes();
   }
 }
@@ -199,7 +204,7 @@ void ConnectionSet::sweep_later() {
 void ConnectionSet::sweep() {
   const protocol::Instant now = clock_.now();
   for (const auto& connection : connections_) connection->check_deadline(now);
-  std::erase_if(closed_pipelines_, [](const auto& closed) { return !closed->session().awaits_deep_pipeline(); });
+  std::erase_if(closed_pipelines_, [](const auto& closed) { return !awaits_deep_pipeline(*closed); });
   tell_left_out(misbehaviour_rate_.admit_left_out(now));
 }
 

@@ -10,12 +10,16 @@
 #include <unordered_set>
 #include <vector>
 
+#include "broker/api/dispatch.h"
+#include "broker/config/settings.h"
 #include "broker/logging/log_rate.h"
 #include "broker/metrics/connection_figures.h"
 #include "broker/metrics/request_counters.h"
-#include "broker/net/connection.h"
+#include "broker/net/connection_context.h"
 
 namespace braid::broker {
+
+class Connection;
 
 /// The connections of one loop, and what they share: the memory they read into and the dispatcher. Everything on the
 /// loop's thread. Settings, facts and clock outlive it.
@@ -76,6 +80,7 @@ class ConnectionSet {
   /// Closed connections that keep their share of the pipeline memory until their requests have completed. Otherwise a
   /// client could get a new share by reconnecting. That memory bounds their number.
   std::vector<std::shared_ptr<Connection>> closed_pipelines_;
+  const ConnectionContext context_;
 };
 
 }  // namespace braid::broker

@@ -13,7 +13,7 @@
 #include "broker/config/listeners.h"
 #include "broker/logging/log_rate.h"
 #include "broker/net/admission.h"
-#include "broker/net/connection.h"
+#include "broker/net/connection_context.h"
 #include "broker/runtime/outcome.h"
 #include "protocol/base/result.h"
 

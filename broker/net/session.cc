@@ -1,329 +1,154 @@
 #include "broker/net/session.h"
 
-#include <algorithm>
-#include <chrono>
-#include <utility>
 #include <variant>
 
 #include "broker/limits.h"
-#include "broker/net/limits.h"
+#include "broker/net/broker_requests.h"
+#include "broker/security/sasl/authentication.h"
 #include "protocol/wire/frame.h"
 
 namespace braid::broker {
 
 using protocol::Instant;
 
-bool Session::may_take_request() const { return !ending_ && !rejection_ && !draining_ && has_pipeline_memory(); }
-
-// A session without memory has requests in flight, and their completion wakes it. It need not queue for the budget.
-bool Session::has_pipeline_memory() const {
-  const std::size_t bytes = replies_.memory_bytes();
-  if (bytes >= kPipelineBytesPerConnection || replies_.ready_memory_bytes() >= kReplyBytesQueuedMax) return false;
-  if (replies_.in_flight() < kShallowPipelineRequestsMax) return true;
-  // Requests that wait for log space hold request memory, which all other clients need too.
-  const ByteBudget& request_bytes = dispatcher_.request_bytes();
-  if (request_bytes.used_bytes() >= request_bytes.limit_bytes() / 2) return false;
-  const std::size_t others_bytes = pipeline_budget_->used_bytes() - pipeline_share_.bytes();
-  return others_bytes + 2 * bytes < pipeline_budget_->limit_bytes();
+Session::Session(const ConnectionSettings& settings, Dispatcher& dispatcher, Instant now)
+    : settings_(settings),
+      dispatcher_(dispatcher),
+      reader_(dispatcher.request_bytes(), settings.frame_bytes_max),
+      pipeline_(dispatcher, client_),
+      active_at_(now),
+      idle_max_(settings.idle_max) {
+  if (settings.first_request_max && (!idle_max_ || *settings.first_request_max < *idle_max_))
+    idle_max_ = settings.first_request_max;
 }
 
-void Session::update_pipeline_share() {
-  pipeline_share_.become(replies_.in_flight() > kShallowPipelineRequestsMax ? replies_.memory_bytes() : 0);
-}
-
-bool Session::holds_scarce_pipeline_memory() const {
-  return pipeline_share_.bytes() > 0 && pipeline_budget_->used_bytes() > pipeline_budget_->limit_bytes() / 2;
-}
-
-void Session::discard_input() {
-  received_.consume(received_.size_bytes());
-  frame_waits_ = false;
-  settle_memory();
-}
-
-bool Session::may_start(protocol::ByteView frame) const {
-  if (holds_back_ || is_turn_over_) return false;
-  return replies_.unfulfilled() == 0 ||
-         (pipelined_api_ != nullptr && pipelined_api_ == dispatcher_.pipelined_api(frame));
-}
-
-void Session::identify(ReplyAddress address, std::string listener, std::string host, std::uint16_t port) {
-  address_ = std::move(address);
-  client_.listener = std::move(listener);
-  client_.host = std::move(host);
-  client_.port = port;
+void Session::identify(ReplyAddress address, Peer peer) {
+  pipeline_.set_address(std::move(address));
+  peer_ = std::move(peer);
+  client_.listener = peer_.listener;
+  client_.host = peer_.address;
+  client_.port = peer_.port;
   account_ = std::make_shared<ClientAccount>();
   account_->set_user(client_.listener, {});
 }
 
-void Session::begin_turn(Instant ends_at) {
-  turn_ends_at_ = ends_at;
-  is_turn_over_ = false;
+void Session::require_login(const ListenerSecurity& security, std::shared_ptr<ByteBudget> login_bytes,
+                            Workers* workers) {
+  login_ = std::make_unique<Login>(security, std::move(login_bytes), workers, dispatcher_.clock(), client_);
+  reader_.set_limits(login_->memory(), security.sasl ? security.sasl->frame_bytes_max : settings_.frame_bytes_max);
 }
 
-void Session::restart_rates(Instant now) {
-  granted_at_ = measured_from_ = now;
-  had_when_granted_ = received_.size_bytes();
-  measured_bytes_ = 0;
+void Session::tls_established(const std::optional<std::string>& subject, Instant now) {
+  apply(login_->accept_tls(subject), now);
 }
 
-bool Session::wants_input() const { return may_take_request() && !frame_waits_; }
-
-protocol::MutableBytes Session::own_room() {
-  if (received_.empty()) return {};
-  return received_.room(missing_bytes_, last_frame_bytes_);
-}
-
-protocol::MutableBytes Session::shared_room(protocol::MutableBytes scratch) const {
-  if (reads_head_only_) return scratch.first(kUnreservedHeadBytes);
-  return last_frame_bytes_ < kBulkFrameBytesMin ? scratch : scratch.first(kBulkFrameHeadBytes);
-}
-
-std::size_t Session::lacking_bytes() const {
-  if (received_.empty()) return 0;
-  const std::size_t whole = received_.size_bytes() + missing_bytes_;
-  return whole > held_.bytes() ? whole - held_.bytes() : 0;
+void Session::apply(Login::Progress progress, Instant now) {
+  switch (progress) {
+    case Login::Progress::kNone:
+      return;
+    case Login::Progress::kSucceeded:
+      if (account_) account_->set_user(client_.listener, client_.principal);
+      return reader_.set_limits(dispatcher_.request_bytes(), settings_.frame_bytes_max);
+    case Login::Progress::kFailed:
+      return end({true, login_->failure(), now + login_->failure_delay()});
+  }
 }
 
 bool Session::take_memory(Instant now) {
-  reads_head_only_ = false;
-  if (login_deadline_) return true;  // limit_login_memory() applies instead
-  const std::size_t bytes = lacking_bytes();
-  if (bytes == 0 && !received_.empty()) return true;  // it has what it needs
-  ByteBudget& budget = dispatcher_.request_bytes();
-  if (!budget.try_take(bytes)) {
-    if (!is_on_inter_broker_listener()) return false;
-    reads_head_only_ = received_.empty() && replies_.in_flight() == 0;
-    if (reads_head_only_) return true;
-    if (!receives_peer_request() || budget.used_bytes() + bytes > budget.limit_bytes() + kPeerRequestReserveBytes)
-      return false;
-    budget.force(bytes);
+  if (is_logging_in()) return true;  // Login::holds_too_much() applies instead
+  const bool is_in_frame = reader_.has_partial_frame();
+  if (is_in_frame && reader_.lacking_bytes() == 0) return true;
+  if (!reader_.reserve()) {
+    if (!is_on_inter_broker_listener(dispatcher_.node(), client_)) return false;
+    const bool may_be_broker =
+        is_in_frame ? peer_.is_on_broker_listener || begins_broker_request(reader_.kept()) : replies().in_flight() == 0;
+    if (!may_be_broker || !reader_.reserve_beyond_limit()) return false;
   }
-  took_memory(bytes, now);
+  if (!owes_reading()) rate_.restart(now);
   return true;
 }
 
 void Session::took_memory(std::size_t bytes, Instant now) {
-  held_.add(bytes);
-  granted_at_ = now;
-  had_when_granted_ = received_.size_bytes();
-  settle_memory();
-}
-
-bool Session::wastes_memory(Instant now) {
-  if (!wants_input()) {  // it is we who do not read it: its time begins when we do
-    granted_at_ = now;
-    had_when_granted_ = received_.size_bytes();
-    return false;
-  }
-  if (held_.bytes() <= kReceiveFirstBytes || frame_waits_ || lacking_bytes() > 0) return false;
-  const auto age = std::chrono::duration_cast<std::chrono::milliseconds>(now - granted_at_).count();
-  constexpr std::int64_t kSecondMs = 1000;
-  const auto came = static_cast<std::int64_t>(received_.size_bytes() - had_when_granted_);
-  if (age <= kShortMemoryGraceMs) return false;
-  granted_at_ = now;  // measured anew: who was fast once may have stopped since
-  had_when_granted_ = received_.size_bytes();
-  return came < age * kShortMemoryBytesPerSecond / kSecondMs;
-}
-
-bool Session::takes_too_slowly(Instant now) {
-  if (replies_.queued_bytes() <= kReceiveFirstBytes || !replies_.has_output()) return false;
-  const auto age = std::chrono::duration_cast<std::chrono::milliseconds>(now - measured_from_).count();
-  if (age <= kShortMemoryGraceMs) return false;
-  constexpr std::int64_t kSecondMs = 1000;
-  const bool too_slow = static_cast<std::int64_t>(measured_bytes_) < age * kShortMemoryBytesPerSecond / kSecondMs;
-  measured_from_ = now;
-  measured_bytes_ = 0;
-  return too_slow;
-}
-
-void Session::settle_memory() {
-  if (ending_ || received_.empty()) {
-    held_.become(received_.capacity_bytes());
-    return;
-  }
-  const std::size_t kept = received_.capacity_bytes();
-  const std::size_t whole = frame_waits_ ? 0 : received_.size_bytes() + missing_bytes_;
-  held_.become(std::clamp(held_.bytes(), kept, std::max(kept, whole)));
-  if (login_deadline_) limit_login_memory();
+  reader_.add_reserved(bytes);
+  if (!owes_reading()) rate_.restart(now);
 }
 
 void Session::received_in_room(std::size_t bytes, Instant now) {
-  received_.filled(bytes);
-  handle_received(now);
+  rate_.add(bytes);
+  reader_.filled(bytes);
+  run_round({}, now);
 }
 
 void Session::received_elsewhere(protocol::MutableBytes bytes, Instant now) {
-  if (!received_.empty()) {
-    received_.append(bytes);
-    handle_received(now);
-    return;
-  }
-  const std::size_t used = handle_frames(bytes, now);
-  if (!ending_) received_.append(bytes.subspan(used));
-  settle_memory();
-}
-
-void Session::sent(std::size_t bytes, Instant now) {
-  measured_bytes_ += bytes;
-  if (replies_.sent(bytes, now) > 0) last_whole_at_ = now;
-  update_pipeline_share();
-  resume(now);
-}
-
-void Session::complete(ReplySlot slot, Completion completion, Instant now) {
-  if (auto* refusal = std::get_if<Refusal>(&completion)) {
-    ++refused_count_;
-    reject(std::move(refusal->reason));
-  } else if (auto* reply = std::get_if<Reply>(&completion)) {
-    if (replies_.queued_bytes() == 0) {
-      measured_from_ = now;
-      measured_bytes_ = 0;
-    }
-    fulfil(slot, std::move(*reply), now);
-  } else {
-    replies_.skip(slot, now);
-  }
-  update_pipeline_share();
-  if (rejection_ && replies_.unfulfilled() <= refused_count_) end({true, *rejection_});
-  took_effect(slot);
-  last_whole_at_ = now;
-  if (sasl_) settle_login(now);
-}
-
-void Session::fulfil(ReplySlot slot, Reply&& reply, Instant now) {
-  if (reply.throttle_ms > 0)
-    client_.muted_until = std::max(client_.muted_until, now + std::chrono::milliseconds(reply.throttle_ms));
-  replies_.fulfil(slot, std::move(reply), now);
-}
-
-void Session::took_effect(ReplySlot slot) {
-  if (holds_back_ == slot) holds_back_.reset();
+  rate_.add(bytes.size());
+  run_round(bytes, now);
 }
 
 void Session::resume(Instant now) {
-  if (frame_waits_ && may_take_request()) handle_received(now);
+  if (reader_.has_waiting_request() && takes_requests()) run_round({}, now);
 }
 
-void Session::drain() {
-  draining_ = true;
-  opens_stream_ = false;
+void Session::run_round(protocol::MutableBytes input, Instant now) {
+  reader_.begin_round(input);
+  const RequestReader::Rest rest = start_requests(now);
+  if (state_ >= ConnectionState::kRejecting) return reader_.discard();
+  reader_.end_round(rest, now);
+  if (login_ && login_->holds_too_much(reader_.held_bytes()))
+    fail_login("too many large requests from clients that have not authenticated");
 }
 
-void Session::end(Ending ending) {
-  if (ending_) return;
-  // A client whose token was rejected may leave before the exchange has formally failed.
-  if (sasl_ && !sasl_->failure().empty()) ending = {true, sasl_->failure(), ending.not_before};
-  ending_ = std::move(ending);
-}
-
-// Without their responses, the client would send the earlier requests again, although they have taken effect.
-void Session::reject(std::string reason) {
-  if (rejection_) return;
-  if (pipelined_api_ == nullptr || replies_.unfulfilled() <= refused_count_) return end({true, std::move(reason)});
-  rejection_ = std::move(reason);
-}
-
-void Session::break_off(std::string reason) {
-  const bool in_request = !received_.empty() && !frame_waits_;
-  if (in_request) reason += ", in the middle of a request";
-  end({in_request, std::move(reason)});
-}
-
-std::optional<Instant> Session::deadline() const {
-  auto limit = settings_.idle_max;
-  if (!had_request_ && settings_.first_request_max && (!limit || *settings_.first_request_max < *limit))
-    limit = settings_.first_request_max;
-  if (!limit) return std::nullopt;
-  return std::max(last_whole_at_, client_.muted_until) + *limit;
-}
-
-std::optional<Instant> Session::idle_since() const {
-  if (frame_waits_ || replies_.in_flight() > 0) return std::nullopt;
-  return std::max(last_whole_at_, client_.muted_until);
-}
-
-bool Session::is_blocked_by_parked_request(Instant now) const {
-  return frame_waits_ && replies_.unfulfilled() > 0 && pipelined_api_ == nullptr &&
-         now - last_whole_at_ >= kParkedHangupCheckAfter;
-}
-
-void Session::handle_received(Instant now) {
-  received_.consume(handle_frames(received_.bytes(), now));
-  settle_memory();
-}
-
-std::size_t Session::handle_frames(protocol::MutableBytes bytes, Instant now) {
-  std::size_t used = 0;
-  frame_waits_ = false;
-  muted_ = false;
-  while (!ending_) {
-    // Some clients send a request right behind their last SASL message. Its size limit depends on the login's result.
-    if (sasl_ && sasl_->is_in_round()) {
-      frame_waits_ = used < bytes.size();
-      break;
-    }
-    const protocol::Split split = protocol::split_frame(bytes.subspan(used), frame_bytes_max_);
-    if (const auto* more = std::get_if<protocol::NeedMore>(&split)) {
-      missing_bytes_ = more->missing_bytes;
-      // The rest stays in the socket, or throttled clients could hold all request memory while they wait.
-      muted_ = frame_waits_ = used < bytes.size() && now < client_.muted_until;
-      break;
-    }
+RequestReader::Rest Session::start_requests(Instant now) {
+  using Rest = RequestReader::Rest;
+  // Some clients send a request right behind their last SASL message.
+  while (state_ == ConnectionState::kServing && !(login_ && login_->is_in_round())) {
+    const protocol::Split split = reader_.peek();
     if (const auto* bad = std::get_if<protocol::BadFrame>(&split)) {
-      end_at_bad_length(bad->claimed_bytes);
+      reject_length(bad->claimed_bytes);
       break;
     }
-    const auto& frame = std::get<protocol::Frame>(split);
-    muted_ = now < client_.muted_until;
-    if (muted_ || !may_take_request() || !may_start(frame.body)) {
-      frame_waits_ = true;
-      if (!held_since_) held_since_ = now;
-      break;
-    }
-    used += frame.consumed_bytes;
-    const protocol::MutableBytes body = bytes.subspan(used - frame.body.size(), frame.body.size());
-    if (sasl_) {
-      handle_frame_with_sasl(body, now);
-    } else {
-      handle_frame(body, now);
-    }
+    // The rest of a partial frame stays in the socket too, or throttled clients could hold all request memory.
+    if (pipeline_.is_muted(now)) return Rest::kMuted;
+    const auto* frame = std::get_if<protocol::Frame>(&split);
+    if (frame == nullptr) return Rest::kIncomplete;
+    if (!pipeline_.has_room() || !pipeline_.may_start(frame->body)) break;
+    const ReceivedRequest request = reader_.pop(*frame, now);
+    if (!login_ || login_->admit(request, pipeline_, now)) start(request, now);
+    if (login_) apply(login_->poll(), now);
   }
-  return used;
+  return Rest::kBlocked;
 }
 
-void Session::handle_frame(protocol::MutableBytes frame, Instant now) {
-  last_whole_at_ = now;
-  if (requests_stream(frame)) return open_stream(frame, now);
-  pipelined_api_ = dispatcher_.pipelined_api(frame);
-  RequestTrack track = dispatcher_.track(frame);
-  if (held_since_) track.queued = now - *std::exchange(held_since_, std::nullopt);
-  const ReplySlot slot = replies_.reserve(track);
-  if (!login_deadline_) last_frame_bytes_ = frame.size();
+void Session::start(const ReceivedRequest& request, Instant now) {
+  active_at_ = now;
+  if (is_stream_request(dispatcher_.node(), request.frame)) {
+    StreamResponse response = answer_stream_request(dispatcher_.node(), client_, request.frame);
+    pipeline_.complete(pipeline_.reserve(), std::move(response.reply), now);
+    if (response.is_allowed)
+      return enter(ConnectionState::kHandingOver, {false, "it sent data before its stream began"});
+    return end({true, "a replication stream needs the inter-broker listener and the ClusterAction permission"});
+  }
+  if (!is_logging_in()) reader_.expect_frames_of(request.frame.size());
   if (account_) account_->begin_request();
-  Answer answer = dispatcher_.dispatch({client_, address_, slot, received_.memory_ending_with(frame)}, frame);
-  if (auto* refusal = std::get_if<Refusal>(&answer)) {
-    ++refused_count_;
-    reject(std::move(refusal->reason));
-    return;
-  }
-  had_request_ = true;
-  const Instant handled_at = dispatcher_.clock().now();
-  is_turn_over_ = handled_at >= turn_ends_at_;
-  if (auto* reply = std::get_if<Reply>(&answer)) {
-    fulfil(slot, std::move(*reply), handled_at);
-  } else if (std::holds_alternative<NoReply>(answer)) {
-    replies_.skip(slot, handled_at);
-  } else {
-    replies_.handled(slot, handled_at);
-    const Later& later = std::get<Later>(answer);
-    const bool is_unanswered = replies_.hold(slot, frame.size() + later.state_bytes);
-    if (is_unanswered && later.holds_back) holds_back_ = slot;
-  }
-  update_pipeline_share();
+  if (std::optional<Refusal> refusal = pipeline_.start(request, now)) return reject(std::move(refusal->reason));
+  idle_max_ = settings_.idle_max;
 }
 
-void Session::end_at_bad_length(std::int32_t claimed_bytes) {
+void Session::complete(ReplySlot slot, Completion completion, Instant now) {
+  active_at_ = now;
+  if (replies().queued_bytes() == 0 && !owes_request()) rate_.restart(now);
+  if (std::optional<Refusal> refusal = pipeline_.complete(slot, std::move(completion), now))
+    reject(std::move(refusal->reason));
+  if (state_ == ConnectionState::kRejecting && !pipeline_.has_running()) end(ending_);
+  if (login_) apply(login_->poll(), now);
+}
+
+void Session::sent(std::size_t bytes, Instant now) {
+  rate_.add(bytes);
+  if (pipeline_.sent(bytes, now) > 0) active_at_ = now;
+  resume(now);
+}
+
+void Session::reject_length(std::int32_t claimed_bytes) {
   std::string reason = "invalid request size of " + std::to_string(claimed_bytes) + " bytes";
   switch (protocol::guess_foreign_protocol(claimed_bytes)) {
     case protocol::ForeignProtocol::kHttp:
@@ -333,11 +158,66 @@ void Session::end_at_bad_length(std::int32_t claimed_bytes) {
       reason += ", which looks like TLS: the client expects an encrypted listener";
       break;
     case protocol::ForeignProtocol::kNone:
-      if (login_deadline_) reason += " before authentication (sasl.server.max.receive.size)";
+      if (is_logging_in()) reason += " before authentication (sasl.server.max.receive.size)";
       break;
   }
-  if (login_deadline_) return fail_login(std::move(reason));
+  if (is_logging_in()) return fail_login(std::move(reason));
   reject(std::move(reason));
 }
+
+// Without their responses, the client would send the earlier requests again, although they have taken effect.
+void Session::reject(std::string reason) {
+  enter(ConnectionState::kRejecting, {true, std::move(reason)});
+  if (!pipeline_.is_pipelined() || !pipeline_.has_running()) end(ending_);
+}
+
+void Session::end(Ending ending) {
+  // A client whose token was rejected may leave before the exchange has formally failed.
+  if (login_ && !login_->failure().empty()) ending = {true, login_->failure(), ending.not_before};
+  enter(ConnectionState::kEnded, std::move(ending));
+}
+
+void Session::break_off(std::string reason) {
+  const bool in_request = reader_.has_partial_frame();
+  if (in_request) reason += ", in the middle of a request";
+  end({in_request, std::move(reason)});
+}
+
+void Session::fail_login(std::string reason) {
+  if (state_ >= ConnectionState::kEnded) return;
+  login_->count_failure();
+  end({true, std::move(reason)});
+}
+
+void Session::close() {
+  end(ending_);
+  state_ = ConnectionState::kClosed;
+  reader_.discard();
+}
+
+void Session::enter(ConnectionState state, Ending ending) {
+  if (state <= state_) return;
+  state_ = state;
+  ending_ = std::move(ending);
+}
+
+std::optional<Instant> Session::deadline() const {
+  if (!idle_max_) return std::nullopt;
+  return active_at() + *idle_max_;
+}
+
+bool Session::owes_request() const {
+  return reader_.held_bytes() > kReceiveFirstBytes && reader_.lacking_bytes() == 0 && wants_input();
+}
+
+bool Session::owes_reading() const { return replies().queued_bytes() > kReceiveFirstBytes && replies().has_output(); }
+
+bool Session::sends_too_slowly(Instant now) {
+  if (owes_request()) return rate_.is_too_low(now);
+  if (!owes_reading()) rate_.restart(now);  // the client's time begins when the broker reads from it
+  return false;
+}
+
+bool Session::reads_too_slowly(Instant now) { return owes_reading() && rate_.is_too_low(now); }
 
 }  // namespace braid::broker

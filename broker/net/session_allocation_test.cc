@@ -58,7 +58,7 @@ class Client final : public ReplySink, public std::enable_shared_from_this<Clien
 
   /// Allocations of kRounds requests.
   std::size_t run() {
-    session_.identify({weak_from_this(), &loop_}, "PLAINTEXT", "127.0.0.1", 0);
+    session_.identify({weak_from_this(), &loop_}, {"PLAINTEXT", "127.0.0.1", 0});
     boost::asio::post(loop_, [this] { step(); });
     loop_.restart();
     // A new thread has no recycled blocks. Those that earlier tests left on this one could use up its limit.
@@ -69,7 +69,7 @@ class Client final : public ReplySink, public std::enable_shared_from_this<Clien
   void complete(ReplySlot slot, Completion completion) override {
     session_.complete(slot, std::move(completion), protocol::Instant{});
   }
-  void took_effect(ReplySlot slot) override { session_.took_effect(slot); }
+  void took_effect(ReplySlot slot) override { session_.pipeline().took_effect(slot); }
 
  private:
   void step() {
@@ -167,15 +167,15 @@ TEST(SessionMemory, ABulkProduceTakesOverTheBufferThatItWasReadInto) {
   Bytes scratch(kReceiveScratchBytes);
 
   for (const std::size_t head_bytes : {kReceiveScratchBytes, kBulkFrameHeadBytes}) {
-    EXPECT_EQ(session.shared_room(scratch).size(), head_bytes) << "only these are copied";
+    EXPECT_EQ(session.reader().shared_room(scratch).size(), head_bytes) << "only these are copied";
     session.received_elsewhere(MutableBytes(frame).first(head_bytes), {});
-    const MutableBytes room = session.own_room();
+    const MutableBytes room = session.reader().own_room();
     ASSERT_EQ(room.size(), frame.size() - head_bytes);
     std::ranges::copy(MutableBytes(frame).subspan(head_bytes), room.begin());
     session.received_in_room(room.size(), {});
     ASSERT_TRUE(last_produce());
     EXPECT_EQ(&last_produce()->body.back(), &room.back());
-    EXPECT_EQ(session.buffered_bytes(), 0U);
+    EXPECT_EQ(session.reader().buffered_bytes(), 0U);
     EXPECT_EQ(dispatcher.request_bytes().used_bytes(), frame.size());
     last_produce().reset();
     EXPECT_EQ(dispatcher.request_bytes().used_bytes(), 0U);

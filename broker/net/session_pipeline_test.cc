@@ -89,7 +89,8 @@ TEST_F(SessionPipelineTest, AnInvalidRequestEndsTheSessionAfterTheEarlierOnesHav
     EXPECT_FALSE(session.ending());
     session.complete(ReplySlot{2}, NoReply{}, {});
     session.resume({});
-    EXPECT_TRUE(session.ending().value_or(Ending{}).misbehaved);
+    ASSERT_TRUE(session.ending());
+    EXPECT_TRUE(session.ending()->misbehaved);
   }
 }
 
@@ -116,9 +117,9 @@ TEST_F(SessionPipelineTest, DeepPipelinesShareALoopsMemoryAndLeaveShallowOnesAlo
   EXPECT_NEAR(static_cast<double>(std::next(sessions_.begin())->replies().memory_bytes()), kPipelineBytesPerLoop / 4.0,
               static_cast<double>(each))
       << "half of what the first has left";
-  EXPECT_TRUE(sessions_.front().holds_scarce_pipeline_memory());
+  EXPECT_TRUE(sessions_.front().pipeline().holds_scarce_memory());
   EXPECT_EQ(sessions_.back().replies().in_flight(), kShallowPipelineRequestsMax);
-  EXPECT_FALSE(sessions_.back().holds_scarce_pipeline_memory());
+  EXPECT_FALSE(sessions_.back().pipeline().holds_scarce_memory());
   sessions_.clear();
   EXPECT_EQ(shared_bytes(), 0U);
 }
@@ -136,10 +137,10 @@ TEST_F(SessionPipelineTest, AnEndedSessionAwaitsAllRequestsButTheRefusedOnes) {
   send(session, ApiKey::kProduce, 100);
   session.complete(ReplySlot{0}, Refusal{"invalid"}, {});
   for (std::uint64_t slot = 1; slot < 100; ++slot) {
-    EXPECT_TRUE(session.awaits_deep_pipeline());
+    EXPECT_TRUE(session.pipeline().is_deep() && session.pipeline().has_running());
     session.complete(ReplySlot{slot}, NoReply{}, {});
   }
-  EXPECT_FALSE(session.awaits_deep_pipeline());
+  EXPECT_FALSE(session.pipeline().has_running());
 }
 
 TEST_F(SessionPipelineTest, ARequestWaitsForTheResponsesOfAnyOtherApi) {

@@ -92,17 +92,17 @@ TEST_F(SessionTest, AnswersAFrameThatComesByteByByte) {
   }
   EXPECT_EQ(take(), kReplyBytes);
   EXPECT_EQ(answered(), std::vector<std::uint32_t>{5});
-  EXPECT_EQ(session_.buffered_bytes(), 0U) << "an idle session holds no buffer";
+  EXPECT_EQ(session_.reader().buffered_bytes(), 0U) << "an idle session holds no buffer";
 }
 
 TEST_F(SessionTest, StartsNoFurtherRequestOnceItsTurnIsOver) {
-  session_.begin_turn(dispatcher_.clock().now());
+  session_.pipeline().begin_turn(dispatcher_.clock().now());
   receive(requests(3));
   take();
   EXPECT_EQ(answered(), std::vector<std::uint32_t>{0});
   EXPECT_TRUE(session_.needs_turn());
-  EXPECT_FALSE(session_.idle_since());
-  session_.begin_turn(Instant::max());
+  EXPECT_FALSE(session_.is_idle());
+  session_.pipeline().begin_turn(Instant::max());
   session_.resume(now_);
   take();
   EXPECT_EQ(answered(), (std::vector<std::uint32_t>{0, 1, 2}));
@@ -124,21 +124,20 @@ TEST_F(SessionTest, ReadsTheRequestsOfBrokersWhileClientsWaitForMemory) {
        {Case{"WriteTxnMarkers", "00000300 001b 0001", false, true}, Case{"Produce", "00000300 0000 0009", false, false},
         Case{"Produce on the brokers' listener", "00000300 0000 0009", true, true}}) {
     Session session(settings_, dispatcher_, now_);
-    session.identify({}, peers.listener_name(), "127.0.0.1", 1);
-    if (each.is_separate_listener) session.expect_peer();
+    session.identify({}, {peers.listener_name(), "127.0.0.1", 1, each.is_separate_listener});
     ASSERT_TRUE(session.take_memory(now_)) << each.name;
     receive(session, *protocol::from_hex(each.head));
     EXPECT_EQ(session.take_memory(now_), each.is_read) << each.name;
   }
-  session_.identify({}, "CLIENTS", "127.0.0.1", 1);
+  session_.identify({}, {"CLIENTS", "127.0.0.1", 1});
   EXPECT_FALSE(session_.take_memory(now_));
 }
 
 TEST_F(SessionTest, ReadsTheRestOfAFrameIntoItsOwnRoom) {
   const Bytes bytes = request(5);
-  EXPECT_TRUE(session_.own_room().empty());
+  EXPECT_TRUE(session_.reader().own_room().empty());
   receive(ByteView(bytes).first(9));
-  const protocol::MutableBytes room = session_.own_room();
+  const protocol::MutableBytes room = session_.reader().own_room();
   ASSERT_EQ(room.size(), 5U) << "the rest of the frame and not a byte more";
   std::ranges::copy(ByteView(bytes).subspan(9), room.begin());
   session_.received_in_room(room.size(), now_);
@@ -159,14 +158,14 @@ TEST_F(SessionTest, AnswersInTheOrderOfRequestsAndHoldsTheRestBack) {
   ASSERT_EQ(ids.size(), kCount);
   for (std::uint32_t i = 0; i < kCount; ++i) EXPECT_EQ(ids[i], i);
   EXPECT_TRUE(session_.wants_input());
-  EXPECT_EQ(session_.buffered_bytes(), 0U);
+  EXPECT_EQ(session_.reader().buffered_bytes(), 0U);
 }
 
 TEST_F(SessionTest, AllocatesNothingForAnAnnouncedLength) {
   receive(*protocol::from_hex("000003e8 00"));  // 1,000 bytes are allowed
-  EXPECT_LE(session_.buffered_bytes(), 2 * kReceiveFirstBytes);
+  EXPECT_LE(session_.reader().buffered_bytes(), 2 * kReceiveFirstBytes);
   EXPECT_FALSE(session_.ending());
-  EXPECT_LE(session_.own_room().size(), kReceiveFirstBytes);
+  EXPECT_LE(session_.reader().own_room().size(), kReceiveFirstBytes);
 }
 
 TEST_F(SessionTest, EndsAtALengthThatIsNone) {
@@ -178,7 +177,7 @@ TEST_F(SessionTest, EndsAtALengthThatIsNone) {
     ASSERT_TRUE(session.ending()) << prefix;
     EXPECT_NE(session.ending()->reason.find(says), std::string::npos) << session.ending()->reason;
     EXPECT_FALSE(session.wants_input());
-    EXPECT_EQ(session.buffered_bytes(), 0U);
+    EXPECT_EQ(session.reader().buffered_bytes(), 0U);
   }
 }
 
@@ -229,7 +228,7 @@ TEST_F(SessionTest, StaysForEverWhereNoIdleTimeIsSet) {
 
 TEST_F(SessionTest, DrainsByFinishingWhatItTookAndTakingNoMore) {
   receive(requests(2));
-  session_.drain();
+  session_.drain("stop");
   EXPECT_FALSE(session_.wants_input());
   EXPECT_FALSE(session_.drained());
   receive(request(9));
@@ -255,10 +254,10 @@ TEST_F(SessionTest, StartsNothingBehindARequestThatHoldsBackUntilThatHadItsEffec
   receive(session, requests(3));
   EXPECT_EQ(started, 1);
   EXPECT_FALSE(session.wants_input());
-  session.took_effect(ReplySlot{0});
+  session.pipeline().took_effect(ReplySlot{0});
   session.resume(now_);
   EXPECT_EQ(started, 2) << "its answer may come later";
-  session.took_effect(ReplySlot{0});
+  session.pipeline().took_effect(ReplySlot{0});
   session.resume(now_);
   EXPECT_EQ(started, 2) << "said twice by the first, not by the second";
   session.complete(ReplySlot{1}, NoReply{}, now_);
@@ -288,13 +287,13 @@ TEST_F(SessionMemoryTest, CountsWhatItKeepsAndTakesTheWholeFrameBeforeMoreIsRead
   const Bytes frame = frame_of(kFrameBytes);
   receive(large_session_, ByteView(frame).first(5000));
   EXPECT_EQ(budget().used_bytes(), 5000U);
-  EXPECT_EQ(large_session_.lacking_bytes(), kFrameBytes - 5000);
+  EXPECT_EQ(large_session_.reader().lacking_bytes(), kFrameBytes - 5000);
   EXPECT_TRUE(large_session_.take_memory(now_));
   EXPECT_EQ(budget().used_bytes(), kFrameBytes);
   use_up();
   EXPECT_TRUE(large_session_.take_memory(now_)) << "it has what it needs, and can come to its end";
   receive(large_session_, ByteView(frame).subspan(5000));
-  EXPECT_EQ(large_session_.held_bytes(), 0U);
+  EXPECT_EQ(large_session_.reader().held_bytes(), 0U);
   EXPECT_EQ(budget().used_bytes(), budget().limit_bytes() - kFrameBytes);
 }
 
@@ -320,13 +319,13 @@ TEST_F(SessionMemoryTest, WastesMemoryWhereAFrameComesTooSlowly) {
   const Bytes frame = frame_of(kFrameBytes);
   receive(large_session_, ByteView(frame).first(5000));
   now_ += milliseconds(2 * kShortMemoryGraceMs);
-  EXPECT_FALSE(large_session_.wastes_memory(now_)) << "it was not given what it waits for";
+  EXPECT_FALSE(large_session_.sends_too_slowly(now_)) << "it was not given what it waits for";
   ASSERT_TRUE(large_session_.take_memory(now_));
   now_ += milliseconds(kShortMemoryGraceMs);
-  EXPECT_FALSE(large_session_.wastes_memory(now_));
-  EXPECT_TRUE(large_session_.wastes_memory(now_ + milliseconds(1)));
+  EXPECT_FALSE(large_session_.sends_too_slowly(now_));
+  EXPECT_TRUE(large_session_.sends_too_slowly(now_ + milliseconds(1)));
   receive(large_session_, ByteView(frame).subspan(5000));
-  EXPECT_FALSE(large_session_.wastes_memory(now_ + milliseconds(1))) << "it is whole";
+  EXPECT_FALSE(large_session_.sends_too_slowly(now_ + milliseconds(1))) << "it is whole";
 }
 
 TEST_F(SessionMemoryTest, WastesMemoryWhereAFrameThatCameFastStops) {
@@ -336,22 +335,22 @@ TEST_F(SessionMemoryTest, WastesMemoryWhereAFrameThatCameFastStops) {
   ASSERT_TRUE(large_session_.take_memory(now_));
   receive(large_session_, ByteView(frame).subspan(5000, kLargeBytes - 5001));
   now_ += milliseconds(kShortMemoryGraceMs + 1);
-  EXPECT_FALSE(large_session_.wastes_memory(now_));
+  EXPECT_FALSE(large_session_.sends_too_slowly(now_));
   now_ += milliseconds(kShortMemoryGraceMs + 1);
-  EXPECT_TRUE(large_session_.wastes_memory(now_)) << "for its last byte";
+  EXPECT_TRUE(large_session_.sends_too_slowly(now_)) << "for its last byte";
 }
 
 TEST_F(SessionMemoryTest, WastesNothingWhileItIsNotRead) {
   receive(session_, requests(2000));
   ASSERT_FALSE(session_.wants_input());
   now_ += milliseconds(3 * kShortMemoryGraceMs);
-  EXPECT_FALSE(session_.wastes_memory(now_));
+  EXPECT_FALSE(session_.sends_too_slowly(now_));
 }
 
 TEST_F(SessionMemoryTest, SeesAClientThatDoesNotTakeItsAnswers) {
   for (int i = 0; i < 6; ++i) receive(requests(30));
   take(1);
-  EXPECT_FALSE(session_.takes_too_slowly(now_ + milliseconds(kShortMemoryGraceMs + 1)))
+  EXPECT_FALSE(session_.reads_too_slowly(now_ + milliseconds(kShortMemoryGraceMs + 1)))
       << "so few bytes are in nobody's way";
 }
 
