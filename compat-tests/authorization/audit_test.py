@@ -247,6 +247,22 @@ class Requests(unittest.TestCase):
         require(self.admin, "offset_commit", 8, **offsets("second", "shared", 50))
         self.assertEqual([summary[:2] for summary in brief(self.lines())], [("OffsetCommit", "Group:first")])
 
+    def test_a_consumer_that_connects_for_each_commit_is_logged_as_on_one_connection(self):
+        def commit(offset, client_id="app"):
+            with UserClient(self.broker.port, "admin", client_id) as client:
+                require(client, "offset_commit", 8, **offsets("reconnecting", "polled", offset))
+
+        create(self.admin, "polled")
+        self.lines()
+        for offset in range(50):
+            commit(offset)
+        self.assertEqual(len(self.lines()), 11)
+        commit(49)
+        commit(900, "tool")
+        commit(50)
+        commit(3)
+        self.assertEqual([line["change"]["offsets"] for line in self.lines()], [[49], [900], [3]])
+
     def test_a_reset_is_logged_after_many_refused_attempts(self):
         with UserClient(self.broker.port, "ann") as ann:
             for _ in range(12):

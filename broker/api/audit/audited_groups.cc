@@ -106,12 +106,13 @@ bool is_offset_reset(RequestContext& context) {
   if (start.i32() >= 0) return false;
 
   std::shared_ptr<StandaloneCommits>& commits = context.client.standalone_commits;
-  if (commits == nullptr) commits = std::make_shared<StandaloneCommits>();
+  if (commits == nullptr)
+    commits = std::make_shared<StandaloneCommits>(context.node.lane.loop(), context.client, context.client_id);
   protocol::Reader in(context.body);
   protocol::Arena arena;
   protocol::OffsetCommitRequest request;
   if (!commits->has_deferred() && protocol::decode(in, context.version(), arena, request).has_value() &&
-      commits->is_consumer_progress(request, context.node.clock.now()))
+      commits->accept_progress(request, context.node.clock.now()))
     return false;
   commits->defer();
   return true;
@@ -121,7 +122,7 @@ void audit_offset_commit(AuditedExchange& exchange) {
   const auto request = exchange.request<protocol::OffsetCommitRequest>();
   StandaloneCommits& commits = *exchange.standalone_commits();
   commits.end_deferral();
-  if (commits.is_consumer_progress(request, exchange.node().clock.now())) return;
+  if (commits.accept_progress(request, exchange.node().clock.now())) return;
   const auto key_of = [](const auto& topic) { return std::pair(topic.name, topic.topic_id); };
   const auto results = results_by_partition(exchange.response<protocol::OffsetCommitResponse>().topics, key_of);
   audited_groups::PartitionEntries entries(exchange, request.group_id);

@@ -1,68 +1,169 @@
 #include "broker/api/audit/standalone_commits.h"
 
 #include <algorithm>
+#include <atomic>
 #include <iterator>
+#include <map>
+#include <mutex>
+#include <string>
 
 #include "broker/api/audit/limits.h"
 #include "broker/runtime/request_hash.h"
 
 namespace braid::broker {
 
-bool StandaloneCommits::is_consumer(std::string_view group_id, protocol::Instant now) {
-  const auto group = groups_.find(RequestHash()(group_id));
-  if (group == groups_.end()) return false;
-  if (now - group->second.committed_at > kStandaloneCommitPauseMax) {
-    forget(group);
-    return false;
-  }
-  group->second.committed_at = now;
-  return group->second.progress_commits >= kAuditedProgressCommitsMax;
+/// The recent commits without membership of all clients of a broker. Any thread.
+class CommitHistory final : public boost::asio::execution_context::service {
+ public:
+  static inline boost::asio::execution_context::id id;
+
+  struct Commit {
+    std::size_t client_hash;
+    std::uint64_t connection_number;
+    const protocol::OffsetCommitRequest& request;
+    protocol::Instant at;
+  };
+
+  explicit CommitHistory(boost::asio::execution_context& lane) : service(lane) {}
+
+  std::uint64_t next_connection_number() { return ++connection_count_; }
+  bool accept_progress(const Commit& commit);
+  void observe(const Commit& commit);
+
+ private:
+  struct Position {
+    std::int64_t offset = 0;
+    std::uint64_t connection_number = 0;  // that committed it
+  };
+  struct Group {
+    protocol::Instant committed_at = {};
+    int progress_commits = 0;
+    std::map<std::size_t, Position> positions = {};  // by a hash of the partition
+  };
+  using Groups = std::map<std::size_t, Group>;  // by a hash of the client and the group id
+  /// What a commit does to the partitions of a group.
+  struct Movement {
+    bool continues = false;
+    bool rewinds = false;
+    bool adds_partition = false;  // which may be a rewind too
+  };
+
+  static Movement compare(const Group& group, const Commit& commit);
+  Groups::iterator find(std::size_t hash, protocol::Instant now);
+  void remember(Group& group, const Commit& commit);
+  Groups::iterator forget(Groups::iterator group);
+  void forget_paused_groups(protocol::Instant now);
+  void shutdown() override {}
+
+  std::atomic<std::uint64_t> connection_count_ = 0;
+  std::mutex mutex_;  // guards what follows
+  Groups groups_;
+  std::size_t position_count_ = 0;  // of all groups, each of which has at least one
+  protocol::Instant swept_at_;
+};
+
+bool CommitHistory::accept_progress(const Commit& commit) {
+  const std::lock_guard lock(mutex_);
+  const auto entry = find(RequestHash()(commit.client_hash, commit.request.group_id), commit.at);
+  if (entry == groups_.end() || entry->second.progress_commits < kAuditedProgressCommitsMax) return false;
+  const Movement movement = compare(entry->second, commit);
+  if (!movement.continues || movement.rewinds || movement.adds_partition) return false;
+  remember(entry->second, commit);
+  return true;
 }
 
-bool StandaloneCommits::is_consumer_progress(const protocol::OffsetCommitRequest& request, protocol::Instant now) {
-  if (!is_consumer(request.group_id, now)) return false;
-  observe(request, now);
-  return is_consumer(request.group_id, now);
-}
-
-void StandaloneCommits::observe(const protocol::OffsetCommitRequest& request, protocol::Instant now) {
-  forget_paused_groups(now);
-  const auto entry = groups_.try_emplace(RequestHash()(request.group_id), Group{now}).first;
+void CommitHistory::observe(const Commit& commit) {
+  const std::lock_guard lock(mutex_);
+  forget_paused_groups(commit.at);
+  const std::size_t hash = RequestHash()(commit.client_hash, commit.request.group_id);
+  auto entry = find(hash, commit.at);
+  if (entry == groups_.end()) entry = groups_.try_emplace(hash).first;
   Group& group = entry->second;
-  bool repeats = false;
-  bool may_rewind = false;
-  for (const auto& topic : request.topics) {
+  const Movement movement = compare(group, commit);
+  if (movement.continues) group.progress_commits = std::min(group.progress_commits + 1, kAuditedProgressCommitsMax);
+  if (movement.rewinds) group.progress_commits = 0;
+  remember(group, commit);
+  if (group.positions.empty()) forget(entry);
+}
+
+// An idle consumer repeats its offsets on one connection. On a new connection, that is a tool that repeats its reset.
+CommitHistory::Movement CommitHistory::compare(const Group& group, const Commit& commit) {
+  const bool is_full = group.positions.size() == kStandaloneOffsetsMax;
+  Movement movement;
+  for (const auto& topic : commit.request.topics) {
     for (const auto& partition : topic.partitions) {
-      const std::size_t key = RequestHash()(topic.name, topic.topic_id, partition.partition_index);
-      if (const auto known = group.offsets.find(key); known != group.offsets.end()) {
-        repeats = true;
-        may_rewind = may_rewind || partition.committed_offset < known->second;
-        known->second = partition.committed_offset;
-      } else if (group.offsets.size() == kStandaloneOffsetsMax) {
-        continue;
-      } else if (offset_count_ == kStandaloneConnectionOffsetsMax) {
-        may_rewind = true;
-      } else {
-        group.offsets.emplace(key, partition.committed_offset);
-        ++offset_count_;
+      const auto known = group.positions.find(RequestHash()(topic.name, topic.topic_id, partition.partition_index));
+      if (known == group.positions.end()) {
+        movement.adds_partition = movement.adds_partition || !is_full;
+        movement.continues = movement.continues || (is_full && group.progress_commits == kAuditedProgressCommitsMax);
+      } else if (partition.committed_offset < known->second.offset) {
+        movement.rewinds = true;
+      } else if (partition.committed_offset > known->second.offset ||
+                 known->second.connection_number == commit.connection_number) {
+        movement.continues = true;
       }
     }
   }
-  if (repeats) group.progress_commits = std::min(group.progress_commits + 1, kAuditedProgressCommitsMax);
-  if (may_rewind) group.progress_commits = 0;
-  if (group.offsets.empty()) forget(entry);
+  return movement;
 }
 
-StandaloneCommits::Groups::iterator StandaloneCommits::forget(Groups::iterator group) {
-  offset_count_ -= group->second.offsets.size();
+CommitHistory::Groups::iterator CommitHistory::find(std::size_t hash, protocol::Instant now) {
+  const auto entry = groups_.find(hash);
+  if (entry == groups_.end() || now - entry->second.committed_at <= kStandaloneCommitPauseMax) return entry;
+  forget(entry);
+  return groups_.end();
+}
+
+void CommitHistory::remember(Group& group, const Commit& commit) {
+  group.committed_at = commit.at;
+  for (const auto& topic : commit.request.topics) {
+    for (const auto& partition : topic.partitions) {
+      const std::size_t hash = RequestHash()(topic.name, topic.topic_id, partition.partition_index);
+      const Position position{partition.committed_offset, commit.connection_number};
+      if (const auto known = group.positions.find(hash); known != group.positions.end()) {
+        known->second = position;
+      } else if (group.positions.size() < kStandaloneOffsetsMax && position_count_ < kStandaloneBrokerOffsetsMax) {
+        group.positions.emplace(hash, position);
+        ++position_count_;
+      }
+    }
+  }
+}
+
+CommitHistory::Groups::iterator CommitHistory::forget(Groups::iterator group) {
+  position_count_ -= group->second.positions.size();
   return groups_.erase(group);
 }
 
-void StandaloneCommits::forget_paused_groups(protocol::Instant now) {
+void CommitHistory::forget_paused_groups(protocol::Instant now) {
   if (now - swept_at_ <= kStandaloneCommitPauseMax) return;
   swept_at_ = now;
   for (auto group = groups_.begin(); group != groups_.end();)
     group = now - group->second.committed_at > kStandaloneCommitPauseMax ? forget(group) : std::next(group);
+}
+
+namespace {
+
+std::size_t hash_committer(const ClientFacts& client, std::string_view client_id) {
+  std::string name(client_id);
+  std::erase_if(name, [](char each) { return each >= '0' && each <= '9'; });
+  return RequestHash()(client.principal, client.token_id, client.host, name);
+}
+
+}  // namespace
+
+StandaloneCommits::StandaloneCommits(boost::asio::io_context& lane, const ClientFacts& client,
+                                     std::string_view client_id)
+    : history_(boost::asio::use_service<CommitHistory>(static_cast<boost::asio::execution_context&>(lane))),
+      client_hash_(hash_committer(client, client_id)),
+      connection_number_(history_.next_connection_number()) {}
+
+bool StandaloneCommits::accept_progress(const protocol::OffsetCommitRequest& request, protocol::Instant now) {
+  return history_.accept_progress({client_hash_, connection_number_, request, now});
+}
+
+void StandaloneCommits::observe(const protocol::OffsetCommitRequest& request, protocol::Instant now) {
+  history_.observe({client_hash_, connection_number_, request, now});
 }
 
 }  // namespace braid::broker

@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <optional>
 #include <string>
 
 #include "broker/api/audit/limits.h"
@@ -13,21 +14,27 @@ namespace {
 
 class StandaloneCommitsTest : public testing::Test {
  protected:
+  StandaloneCommitsTest() { connect(); }
+
   /// Returns 1 if the commit is audited.
   int commit(std::int32_t index, std::int64_t offset, std::string_view group = "g") {
-    const bool was_consumer = commits_.is_consumer(group, now_);
     const protocol::OffsetCommitRequest::Partition partition{.partition_index = index, .committed_offset = offset};
     const protocol::OffsetCommitRequest::Topic topic{.name = "t", .partitions = {&partition, 1}};
-    commits_.observe({.group_id = group, .topics = {&topic, 1}}, now_);
-    return was_consumer && commits_.is_consumer(group, now_) ? 0 : 1;
+    const protocol::OffsetCommitRequest request{.group_id = group, .topics = {&topic, 1}};
+    if (commits_->accept_progress(request, now_)) return 0;
+    commits_->observe(request, now_);
+    return 1;
   }
+  void connect(std::string_view client_id = "app") { commits_.emplace(lane_, client_, client_id); }
   int consume() {
     int audited = 0;
     for (int offset = 0; offset < 100; ++offset) audited += commit(offset % 2, offset);
     return audited;
   }
 
-  StandaloneCommits commits_;
+  boost::asio::io_context lane_;
+  ClientFacts client_;
+  std::optional<StandaloneCommits> commits_;
   protocol::Instant now_;
 };
 
@@ -49,7 +56,7 @@ TEST_F(StandaloneCommitsTest, JudgeEachGroupOfAConnectionSeparately) {
 }
 
 TEST_F(StandaloneCommitsTest, AuditGroupsBeyondTheLimitUntilOthersHavePaused) {
-  for (std::size_t group = 0; group < kStandaloneConnectionOffsetsMax; ++group) commit(0, 0, std::to_string(group));
+  for (std::size_t group = 0; group < kStandaloneBrokerOffsetsMax; ++group) commit(0, 0, std::to_string(group));
   EXPECT_EQ(consume(), 100);
   now_ += kStandaloneCommitPauseMax + std::chrono::seconds(1);
   EXPECT_EQ(consume(), 2 + kAuditedProgressCommitsMax);
@@ -59,6 +66,48 @@ TEST_F(StandaloneCommitsTest, AuditARewindByAConsumer) {
   consume();
   EXPECT_EQ(commit(0, 100), 0);
   EXPECT_EQ(commit(0, 99), 1);
+}
+
+TEST_F(StandaloneCommitsTest, RecogniseAConsumerThatConnectsForEachCommit) {
+  int audited = 0;
+  for (int offset = 0; offset < 1000; ++offset) {
+    connect("app-" + std::to_string(offset));
+    audited += commit(0, offset);
+  }
+  EXPECT_EQ(audited, 1 + kAuditedProgressCommitsMax);
+  connect("app-1");
+  EXPECT_EQ(commit(0, 998), 1) << "a rewind";
+}
+
+TEST_F(StandaloneCommitsTest, AuditOtherClientsOfAConsumersGroup) {
+  consume();
+  connect("tool");
+  EXPECT_EQ(commit(0, 200), 1);
+  for (std::string* const part : {&client_.principal, &client_.token_id, &client_.host}) {
+    *part += "x";
+    connect();
+    EXPECT_EQ(commit(0, 300), 1);
+    part->pop_back();
+  }
+  connect();
+  EXPECT_EQ(commit(0, 100), 0);
+}
+
+TEST_F(StandaloneCommitsTest, AuditAConsumersFirstCommitToAPartition) {
+  consume();
+  EXPECT_EQ(commit(7, 0), 1);
+  EXPECT_EQ(commit(7, 1), 0);
+}
+
+TEST_F(StandaloneCommitsTest, TellAnIdleConsumerFromAResetThatIsRepeated) {
+  int audited = 0;
+  for (int round = 0; round < 100; ++round) {
+    connect();
+    audited += commit(0, 0);
+  }
+  EXPECT_EQ(audited, 100);
+  for (int round = 0; round < 100; ++round) audited += commit(0, 0);
+  EXPECT_EQ(audited, 100 + kAuditedProgressCommitsMax);
 }
 
 TEST_F(StandaloneCommitsTest, AuditEveryResetOfAScript) {
