@@ -35,7 +35,7 @@ Connection::Connection(asio::ip::tcp::socket socket, const ConnectionContext& co
       stream_(std::move(socket)),
       session_(context.settings, context.dispatcher, opened_at_),
       input_(stream_),
-      writer_(stream_, session_.replies(), context),
+      writer_(stream_, session_.pipeline(), context),
       wake_up_(context.loop, asio::steady_timer::time_point::max()) {}
 
 void Connection::identify(Peer peer) {
@@ -57,6 +57,7 @@ asio::awaitable<void> Connection::run() {
     }
   }
   session_.close();
+  writer_.close();
   if (stream_.is_open()) co_await linger(stream_.socket(), context_.scratch);
   close();
 }
@@ -196,7 +197,7 @@ bool Connection::send_ready() {
     } else if (!close_if_abandoned()) {
       // The response's size has been sent, so it cannot carry an error any more. The client's next fetch gets one.
       log(LogLevel::kError, "net", "cannot send records from their file; closing the connection",
-          {{"peer", host_and_port(session_.peer().address, session_.peer().port)}, {"cause", writer_.read_failure()}});
+          {{"peer", host_and_port(peer().address, peer().port)}, {"cause", writer_.read_failure()}});
       abort(writer_.read_failure());
     }
     break;
@@ -230,7 +231,8 @@ const char* Connection::find_overdue(protocol::Instant now) {
   const RequestPipeline& pipeline = session_.pipeline();
   if (context_.dispatcher.request_bytes().is_short() && session_.sends_too_slowly(now))
     return "the client sends its request too slowly while request memory is exhausted";
-  if (context_.dispatcher.fetch_bytes().is_short() && session_.reads_too_slowly(now))
+  const bool holds_fetch_memory = session_.replies().fetch_memory_bytes() > kStalledFetchBytesIgnored;
+  if (holds_fetch_memory && context_.stalled.is_memory_exhausted(now) && session_.reads_too_slowly(now))
     return "the client reads responses too slowly while fetch memory is exhausted";
   if (pipeline.holds_scarce_memory() && session_.reads_too_slowly(now))
     return "the client reads responses too slowly while the memory for pipelined requests is short";
@@ -248,7 +250,7 @@ bool Connection::close_if_abandoned() {
   if (!stream_.is_open() || !session_.replies().any_files(is_abandoned)) return false;
   reads.count_abandoned_response();
   log(LogLevel::kWarning, "net", "closing a connection whose unread response keeps deleted log files",
-      {{"peer", host_and_port(session_.peer().address, session_.peer().port)},
+      {{"peer", host_and_port(peer().address, peer().port)},
        {"limits", "fetch.deleted.files.max.bytes, fetch.deleted.files.max.ms"}});
   abort("its response kept deleted log files");
   return true;

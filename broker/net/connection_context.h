@@ -12,6 +12,7 @@ namespace braid::broker {
 
 class ByteBudget;
 class Dispatcher;
+class StalledResponses;
 class Workers;
 struct ConnectionSettings;
 
@@ -29,6 +30,7 @@ struct ConnectionContext {
   const ConnectionSettings& settings;
   const protocol::Clock& clock;
   Dispatcher& dispatcher;
+  StalledResponses& stalled;
   protocol::MutableBytes scratch;           // for reads that begin a frame
   std::shared_ptr<ByteBudget> login_bytes;  // the request memory of clients that have not authenticated
   Workers* handshake_workers = nullptr;     // null if no listener uses TLS or GSSAPI

@@ -10,6 +10,7 @@
 #include "broker/logging/log.h"
 #include "broker/net/connection.h"
 #include "broker/net/limits.h"
+#include "broker/net/stalled_responses.h"
 #include "broker/runtime/client_scheduler.h"
 #include "broker/runtime/spawn.h"
 
@@ -29,6 +30,10 @@ std::chrono::milliseconds sweep_period(const ConnectionSettings& settings) {
                     std::chrono::milliseconds(kSweepPeriodMsMax));
 }
 
+std::shared_ptr<ByteBudget> new_login_budget() {
+  return std::make_shared<ByteBudget>(std::min(kLoginBytesPerLoop, resource_plan().pipeline_bytes / 2));
+}
+
 /// The running requests of a deep pipeline hold memory even after their socket is closed.
 bool awaits_deep_pipeline(const Connection& connection) {
   const RequestPipeline& pipeline = connection.session().pipeline();
@@ -39,20 +44,22 @@ bool awaits_deep_pipeline(const Connection& connection) {
 
 ConnectionSet::ConnectionSet(asio::io_context& loop, const ConnectionSettings& settings,
                              std::span<const ServedApi> apis, const BrokerFacts& facts, Node& node,
-                             const protocol::Clock& clock, Workers* handshake_workers, Events events)
+                             const protocol::Clock& clock, Workers* handshake_workers,
+                             std::shared_ptr<SpillThread> spill, Events events)
     : loop_(loop),
       settings_(settings),
       clock_(clock),
-      handshake_workers_(handshake_workers),
-      login_bytes_(std::make_shared<ByteBudget>(std::min(kLoginBytesPerLoop, resource_plan().pipeline_bytes / 2))),
       events_(std::move(events)),
       sweep_period_(sweep_period(settings)),
       dispatcher_(apis, facts, node),
       scratch_(kReceiveScratchBytes),
-      sweep_timer_(loop),
-      context_{loop, settings, clock, dispatcher_, scratch_, login_bytes_, handshake_workers_} {
+      stalled_(std::make_unique<StalledResponses>(loop, clock, dispatcher_.fetch_bytes(), std::move(spill))),
+      context_{loop, settings, clock, dispatcher_, *stalled_, scratch_, new_login_budget(), handshake_workers},
+      sweep_timer_(loop) {
   ClientScheduler::of(loop).use_clock(clock);
 }
+
+ConnectionSet::~ConnectionSet() = default;
 
 void ConnectionSet::add(asio::ip::tcp::socket socket, Peer peer) {
   ++accepted_;
@@ -89,12 +96,12 @@ void ConnectionSet::finished(const std::shared_ptr<Connection>& connection) {
   connections_.erase(connection);
   if (awaits_deep_pipeline(*connection)) closed_pipelines_.push_back(connection);
   log_ending(*connection);
-  events_.closed(connection->session().peer());
+  events_.closed(connection->peer());
   report_if_drained();
 }
 
 void ConnectionSet::log_ending(const Connection& connection) {
-  const Peer& peer = connection.session().peer();
+  const Peer& peer = connection.peer();
   const Ending& ending = *connection.session().ending();
   if (!ending.misbehaved) {
     if (!log_is_on(LogLevel::kDebug)) return;
@@ -136,7 +143,7 @@ void ConnectionSet::log_undrained() const {
   std::size_t logged = 0;
   for (const auto& connection : connections_) {
     if (logged++ == kLoggedUndrainedConnectionsMax) return;
-    const Peer& peer = connection->session().peer();
+    const Peer& peer = connection->peer();
     const Session& session = connection->session();
     log(LogLevel::kWarning, "net", "a connection has not received all its responses",
         {{"listener", peer.listener},
@@ -168,7 +175,7 @@ void ConnectionSet::add_to(std::map<std::int16_t, RequestSum>& requests, Connect
   figures.accepted = accepted_;
   figures.misbehaved = misbehaved_;
   for (const auto& connection : connections_) {
-    const std::string& listener = connection->session().peer().listener;
+    const std::string& listener = connection->peer().listener;
     const ClientFacts& client = connection->session().client();
     const bool named = !client.software_name.empty();
     ++figures.by_listener[listener];
@@ -203,6 +210,7 @@ void ConnectionSet::sweep_later() {
 
 void ConnectionSet::sweep() {
   const protocol::Instant now = clock_.now();
+  stalled_->sweep(now);
   for (const auto& connection : connections_) connection->check_deadline(now);
   std::erase_if(closed_pipelines_, [](const auto& closed) { return !awaits_deep_pipeline(*closed); });
   tell_left_out(misbehaviour_rate_.admit_left_out(now));

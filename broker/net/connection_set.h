@@ -20,6 +20,7 @@
 namespace braid::broker {
 
 class Connection;
+class SpillThread;
 
 /// The connections of one loop, and what they share: the memory they read into and the dispatcher. Everything on the
 /// loop's thread. Settings, facts and clock outlive it.
@@ -33,7 +34,8 @@ class ConnectionSet {
   /// `handshake_workers` is null if no listener uses TLS or GSSAPI.
   ConnectionSet(boost::asio::io_context& loop, const ConnectionSettings& settings, std::span<const ServedApi> apis,
                 const BrokerFacts& facts, Node& node, const protocol::Clock& clock, Workers* handshake_workers,
-                Events events);
+                std::shared_ptr<SpillThread> spill, Events events);
+  ~ConnectionSet();
 
   /// Serves it until it closes; closes it at once when draining.
   void add(boost::asio::ip::tcp::socket socket, Peer peer);
@@ -62,12 +64,12 @@ class ConnectionSet {
   boost::asio::io_context& loop_;
   const ConnectionSettings& settings_;
   const protocol::Clock& clock_;
-  Workers* const handshake_workers_;
-  const std::shared_ptr<ByteBudget> login_bytes_;
   const Events events_;
   const std::chrono::milliseconds sweep_period_;
   Dispatcher dispatcher_;
   protocol::Bytes scratch_;
+  const std::unique_ptr<StalledResponses> stalled_;
+  const ConnectionContext context_;
   LogRate misbehaviour_rate_;
   boost::asio::steady_timer sweep_timer_;
   std::uint64_t accepted_ = 0;
@@ -80,7 +82,6 @@ class ConnectionSet {
   /// Closed connections that keep their share of the pipeline memory until their requests have completed. Otherwise a
   /// client could get a new share by reconnecting. That memory bounds their number.
   std::vector<std::shared_ptr<Connection>> closed_pipelines_;
-  const ConnectionContext context_;
 };
 
 }  // namespace braid::broker

@@ -19,6 +19,33 @@ inline constexpr std::size_t kBulkFrameHeadBytes = 1024;
 /// acks=0 writes behind a short request take effect although their client has already left.
 inline constexpr std::chrono::seconds kParkedHangupCheckAfter{3};
 
+/// While more than half of the fetch memory is in use, a response gives its part back once its socket has been full for
+/// this long, or for the shorter time while a fetch waits. A fast client takes a response sooner.
+inline constexpr std::chrono::milliseconds kSpillDelay{500};
+inline constexpr std::chrono::milliseconds kSpillDelayWhileShort{10};
+inline constexpr std::chrono::seconds kSpillRetryDelay{1};
+/// A connection may keep this much fetch memory, because a block of the spill file would cost more.
+inline constexpr std::size_t kStalledFetchBytesIgnored = 4096;
+
+/// The spill file is allocated and read back in blocks. It leaves most of its disk's free space to the log.
+inline constexpr std::size_t kSpillBlockBytes = std::size_t{64} << 10;
+inline constexpr std::uint64_t kSpillBytesMax = std::uint64_t{4} << 30;
+inline constexpr std::uint64_t kSpillFreeSpaceDivisor = 8;
+
+/// TLS keeps the encrypted copy of a write while the socket is full. Writes are this small while fetch memory is
+/// scarce.
+inline constexpr std::size_t kScarceTlsWriteBytesMax = std::size_t{32} << 10;
+
+/// When fetches have waited for memory this long, the broker warns, and closes slow clients that still hold some.
+inline constexpr std::chrono::seconds kFetchMemoryExhaustedAfter{2};
+inline constexpr std::chrono::minutes kFetchMemoryLogInterval{1};
+
+/// A mapped page takes a page table entry of this fraction of its size.
+inline constexpr std::size_t kMappedBytesPerPageTableByte = 512;
+
+/// A write of this much of a response counts as activity for the idle timeout. A kernel frees more than that at a time.
+inline constexpr std::size_t kResponseProgressBytesMin = 1024;
+
 /// While request memory is short, other brokers' requests may exceed it by this much, and do not queue. Their first
 /// bytes are read without any memory, to find out whose request it is.
 inline constexpr std::size_t kPeerRequestReserveBytes = std::size_t{16} << 20;

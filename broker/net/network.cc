@@ -11,13 +11,16 @@
 #include "broker/logging/log.h"
 #include "broker/net/addresses.h"
 #include "broker/net/limits.h"
+#include "broker/net/spill_thread.h"
 #include "broker/partition/data_directory.h"
 #include "broker/partition/read/mapped_reads.h"
+#include "broker/partition/store_set.h"
 #include "broker/runtime/client_scheduler.h"
 #include "broker/runtime/descriptors.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/thread_plan.h"
 #include "broker/security/sasl/authentication.h"
+#include "storage/env/posix_file_system.h"
 
 namespace braid::broker {
 
@@ -61,12 +64,17 @@ void Network::open_sets(Node& node) {
   if (node.authentication.http_tls() || std::ranges::any_of(settings_.listeners, has_tls) ||
       std::ranges::any_of(node.authentication.secured_listeners(), has_gssapi))
     handshake_workers_ = std::make_unique<Workers>((loops_.size() + 1) / 2);
+  // The broker exits when the directory of its metadata fails, so the spill file adds no dependency on another disk.
+  const LogDirectory* const directory = node.stores.directory_of(node.stores.metadata_store());
+  const auto spill = std::make_shared<SpillThread>([path = directory != nullptr ? directory->path : std::string()] {
+    return storage::open_posix_file_system(path);
+  });
   for (std::size_t i = 0; i < loops_.size(); ++i) {
     ConnectionSet::Events events{
         .closed = [this](const Peer& peer) { post_to(loops_.first(), [this, peer] { connection_closed(peer); }); },
         .drained = [this] { post_to(loops_.first(), [this] { set_drained(); }); }};
     sets_.push_back(std::make_unique<ConnectionSet>(loops_[i], settings_.connection, served_apis(), node.facts, node,
-                                                    node.clock, handshake_workers_.get(), std::move(events)));
+                                                    node.clock, handshake_workers_.get(), spill, std::move(events)));
   }
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/limits.h"
+#include "broker/net/limits.h"
 #include "protocol/base/check.h"
 
 namespace braid::broker {
@@ -44,6 +45,7 @@ void ReplyQueue::fulfil(ReplySlot slot, Reply reply, Instant now) {
   place.size_bytes = place.reply.size_bytes();
   place.track.ready_at = now;
   queued_bytes_ += place.size_bytes;
+  fetch_memory_bytes_ += place.reply.share.bytes();
   --unfulfilled_count_;
   if (slot.value == first_slot_) look_at_first(now);
 }
@@ -77,7 +79,7 @@ std::size_t ReplyQueue::sent(std::size_t bytes, Instant now) {
   std::size_t complete = 0;
   while (bytes > 0) {
     check(has_output(), "no more is sent than was gathered");
-    const std::size_t left = slots_.front().size_bytes - sent_of_first_;
+    const std::size_t left = first_unsent_bytes();
     const std::size_t taken = std::min(left, bytes);
     bytes -= taken;
     sent_of_first_ += taken;
@@ -95,6 +97,41 @@ std::size_t ReplyQueue::sent(std::size_t bytes, Instant now) {
   return complete;
 }
 
+std::size_t ReplyQueue::sendable_count() const {
+  return static_cast<std::size_t>(std::ranges::find(slots_, false, &Slot::ready) - slots_.begin());
+}
+
+void ReplyQueue::for_each_copied_piece(const std::function<void(std::size_t, protocol::ByteView)>& visit) const {
+  std::size_t distance = 0;
+  std::vector<protocol::ByteView> pieces;
+  for (std::size_t index = 0, count = sendable_count(); index < count; ++index) {
+    const Reply& reply = slots_[index].reply;
+    const std::size_t sent_bytes = index == 0 ? sent_of_first_ : 0;
+    if (reply.memory.empty()) {
+      distance += slots_[index].size_bytes - sent_bytes;
+      continue;
+    }
+    pieces.resize(2 * reply.holes.size() + 1);
+    for (const protocol::ByteView piece : std::span(pieces).first(pieces_of(reply, sent_bytes, pieces))) {
+      if (reply.files.find(piece) == nullptr) visit(distance, piece);
+      distance += piece.size();
+    }
+  }
+}
+
+void ReplyQueue::release_copies(std::size_t count) {
+  for (std::size_t index = 0; index < count; ++index) {
+    Reply& reply = slots_[index].reply;
+    reply.memory.clear();
+    const std::size_t page_table_bytes =
+        reply.files.empty() ? 0 : slots_[index].size_bytes / kMappedBytesPerPageTableByte;
+    const std::size_t needed = reply.frame.size() + reply.holes.size() * sizeof(protocol::Hole) + page_table_bytes;
+    const std::size_t spare = reply.share.bytes() - std::min(reply.share.bytes(), needed);
+    reply.share.become(reply.share.bytes() - spare);
+    fetch_memory_bytes_ -= spare;
+  }
+}
+
 bool ReplyQueue::has_output() const { return !slots_.empty() && slots_.front().ready; }
 
 std::size_t ReplyQueue::ready_memory_bytes() const {
@@ -108,6 +145,7 @@ std::size_t ReplyQueue::memory_bytes() const {
 void ReplyQueue::pop(Instant now) {
   Slot& first = slots_.front();
   counters_.done(first.track, first.size_bytes, first.reply.errors, now);
+  fetch_memory_bytes_ -= first.reply.share.bytes();
   recycle(std::move(first.reply));
   slots_.pop_front();
   ++first_slot_;

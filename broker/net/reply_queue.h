@@ -4,6 +4,7 @@
 #include <boost/circular_buffer.hpp>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <vector>
@@ -43,6 +44,15 @@ class ReplyQueue {
   /// That reply's first hole that is not wholly sent, and those that begin within `bytes` after it.
   std::vector<protocol::ByteView> next_holes(std::size_t bytes) const;
 
+  /// How many replies at the front are ready.
+  std::size_t sendable_count() const;
+  /// For those of them that own records: calls `visit` with each unsent piece that is not in a mapped file, and with
+  /// its distance from the next byte to send. The pieces are valid until their reply is sent or released.
+  void for_each_copied_piece(const std::function<void(std::size_t, protocol::ByteView)>& visit) const;
+  /// Frees the records that the first `count` replies own, and returns all fetch memory that they can spare. The caller
+  /// has saved those pieces, and must not read what gather() shows in their place.
+  void release_copies(std::size_t count);
+
   /// Whether `test` is true for the files of any reply that is not wholly sent.
   template <class Test>
   bool any_files(const Test& test) const {
@@ -50,6 +60,10 @@ class ReplyQueue {
   }
 
   bool has_output() const;
+  /// What is left of the first reply. Requires has_output().
+  std::size_t first_unsent_bytes() const { return slots_.front().size_bytes - sent_of_first_; }
+  /// The part of fetch.memory.bytes that the ready replies hold.
+  std::size_t fetch_memory_bytes() const { return fetch_memory_bytes_; }
   std::size_t in_flight() const { return slots_.size(); }         // reserved and not yet sent whole
   std::size_t unfulfilled() const { return unfulfilled_count_; }  // of them, not ready
   std::size_t queued_bytes() const { return queued_bytes_; }      // of replies that are ready
@@ -79,6 +93,7 @@ class ReplyQueue {
   SentHoles sent_holes_of_first_;
   std::size_t unfulfilled_count_ = 0;
   std::size_t queued_bytes_ = 0;
+  std::size_t fetch_memory_bytes_ = 0;
   std::size_t held_bytes_ = 0;  // by unfulfilled requests
 };
 

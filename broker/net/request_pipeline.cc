@@ -52,7 +52,7 @@ std::optional<Refusal> RequestPipeline::start(const ReceivedRequest& request, In
   return std::nullopt;
 }
 
-std::optional<Refusal> RequestPipeline::complete(ReplySlot slot, Completion completion, Instant now) {
+std::optional<Refusal> RequestPipeline::complete(ReplySlot slot, Completion&& completion, Instant now) {
   took_effect(slot);
   if (auto* refusal = std::get_if<Refusal>(&completion)) {
     ++refused_count_;

@@ -50,11 +50,13 @@ class RequestPipeline {
   std::optional<Refusal> start(const ReceivedRequest& request, protocol::Instant now);
   /// Takes the next place in the order for a message that has no handler. complete() must follow.
   ReplySlot reserve() { return replies_.reserve(); }
-  std::optional<Refusal> complete(ReplySlot slot, Completion completion, protocol::Instant now);
+  std::optional<Refusal> complete(ReplySlot slot, Completion&& completion, protocol::Instant now);
   /// The request no longer holds back those behind it.
   void took_effect(ReplySlot slot);
   /// This many of the gathered bytes have left. Returns how many responses are complete with them.
   std::size_t sent(std::size_t bytes, protocol::Instant now);
+  /// See ReplyQueue. The responses still count as unsent, so the pipeline gets no room by it.
+  void release_copies(std::size_t count) { replies_.release_copies(count); }
 
   const ReplyQueue& replies() const { return replies_; }
   /// Whether a request has started and not completed.

@@ -3,55 +3,75 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
-#include <utility>
 
 #include "broker/net/connection_context.h"
-#include "broker/net/reply_queue.h"
+#include "broker/net/request_pipeline.h"
+#include "broker/net/stalled_responses.h"
 #include "broker/transport/stream.h"
 #include "protocol/base/result.h"
 
 namespace braid::broker {
 
-/// Writes the responses of one connection to its socket, from memory or from mapped files. It never blocks the loop:
-/// while another thread reads the disk for it, it writes nothing. Used on the connection's loop.
-class ResponseWriter {
+/// Writes the responses of one connection to its socket, from memory, from mapped files or from the spill file. Used
+/// on the connection's loop.
+///
+/// - It never blocks the loop. While another thread uses the disk for it, it writes nothing, so the responses that this
+///   thread reads stay in place.
+/// - Spilled bytes are known by their position in the output. The queue's views of them are stale, and are never read.
+class ResponseWriter final : private StalledOutput {
  public:
   class Owner {
    public:
     virtual ~Owner() = default;
-    /// The wait for the disk is over, so write() should be called again.
+    /// The wait for the disk is over, so write() should be called again, but not before this returns.
     virtual void resume_writing() = 0;
+    virtual const Peer& peer() const = 0;
   };
 
   /// The arguments must outlive each call.
-  ResponseWriter(Stream& stream, const ReplyQueue& replies, const ConnectionContext& context)
-      : stream_(stream), replies_(replies), context_(context) {}
+  ResponseWriter(Stream& stream, RequestPipeline& pipeline, const ConnectionContext& context);
+  ~ResponseWriter() override;
   /// Before the first write. The owner must own this object.
-  void set_owner(std::weak_ptr<Owner> owner) { owner_ = std::move(owner); }
+  void set_owner(std::weak_ptr<Owner> owner);
 
-  /// Writes some of the output, of which there must be some. The caller reports the bytes to the queue before the next
-  /// call. Returns 0 if the socket is full, or if awaits_disk().
+  /// Writes some of the output, of which there must be some. The caller reports the bytes to the pipeline before the
+  /// next call. Returns 0 if the socket is full, or if awaits_disk().
   protocol::Result<std::size_t> write();
   bool awaits_disk() const { return disk_ == Disk::kAwaited; }
   /// After an error: why records could not be read from their file. Empty if the socket failed.
   const std::string& read_failure() const { return read_failure_; }
+  /// Frees its part of the spill file. No write follows.
+  void close();
 
  private:
   enum class Disk : std::uint8_t {
     kUnused,
     kAwaited,
     kReloaded,  // the next write proceeds unchecked, so that it makes progress however short memory is
+    kClosed,
   };
+  struct Spilled;
 
   protocol::Result<std::size_t> write_from_memory();
   protocol::Result<std::size_t> write_from_files();
+  protocol::Result<std::size_t> write_spilled();
+  /// Gathers the output that may be written now. It ends before the next spilled byte.
+  std::span<const protocol::ByteView> gather(std::span<protocol::ByteView> pieces) const;
+  void await_disk();
+  /// Returns false if the writer was closed while it waited.
+  bool resume(Owner& owner, Disk next);
   void reload();
+  void load_spilled();
+  bool release_memory() override;
 
   Stream& stream_;
-  const ReplyQueue& replies_;
+  RequestPipeline& pipeline_;
   const ConnectionContext& context_;
   std::weak_ptr<Owner> owner_;
+  std::uint64_t position_ = 0;        // all bytes that were written
+  std::unique_ptr<Spilled> spilled_;  // null unless there are spilled bytes to send
   Disk disk_ = Disk::kUnused;
   std::string read_failure_;
 };

@@ -4,6 +4,7 @@
 
 #include "broker/limits.h"
 #include "broker/net/broker_requests.h"
+#include "broker/net/limits.h"
 #include "broker/security/sasl/authentication.h"
 #include "protocol/wire/frame.h"
 
@@ -144,7 +145,7 @@ void Session::complete(ReplySlot slot, Completion completion, Instant now) {
 
 void Session::sent(std::size_t bytes, Instant now) {
   rate_.add(bytes);
-  if (pipeline_.sent(bytes, now) > 0) active_at_ = now;
+  if (pipeline_.sent(bytes, now) > 0 || bytes >= kResponseProgressBytesMin) active_at_ = now;
   resume(now);
 }
 

@@ -92,7 +92,7 @@ class Session {
 
   /// When it should be ended as idle if nothing happens before; none: never.
   std::optional<protocol::Instant> deadline() const;
-  /// The time of the last whole request or response, or the end of a throttle.
+  /// The time of the last whole request or of the last progress of a response, or the end of a throttle.
   protocol::Instant active_at() const { return std::max(active_at_, client_.muted_until); }
   /// Whether no request is in flight or waits to start.
   bool is_idle() const { return !reader_.has_waiting_request() && pipeline_.replies().in_flight() == 0; }

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "broker/limits.h"
+#include "broker/net/limits.h"
 #include "broker/peer/peers.h"
 #include "broker/testing/test_node.h"
 #include "protocol/base/hex.h"
@@ -215,6 +216,13 @@ TEST_F(SessionTest, IsIdleUnlessSomethingWholeComesOrGoes) {
   now_ += milliseconds(500);
   receive(ByteView(request(2)).first(3));
   EXPECT_EQ(session_.deadline(), Instant{} + milliseconds(1100));
+}
+
+TEST_F(SessionTest, IsNotIdleWhileALargeResponseMakesProgress) {
+  session_.complete(session_.pipeline().reserve(), new_reply(1 << 20), now_);
+  now_ += milliseconds(90);
+  take(kResponseProgressBytesMin);
+  EXPECT_EQ(session_.active_at(), now_);
 }
 
 TEST_F(SessionTest, StaysForEverWhereNoIdleTimeIsSet) {

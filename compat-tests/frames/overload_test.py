@@ -217,7 +217,7 @@ class SlowReaders(unittest.TestCase):
             print(f"\n{count} readers that do not read: {grown / MIB:.0f} MiB", flush=True)
             if not SANITIZED:
                 self.assertLess(grown, 64 * MIB)
-            broker.logged("too slowly while fetch memory is exhausted")
+            self.assertNotIn("too slowly", broker.log())
             for reader in readers:
                 reader.close()
 

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/limits.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/testing/narrow_store.h"
 #include "broker/testing/test_fetches.h"
@@ -259,6 +260,17 @@ TEST(FetchMemory, IsWaitedForOnlyForALimitedTime) {
   EXPECT_TRUE(told.values.empty());
   memory.give_back(memory.limit_bytes());
   EXPECT_EQ(fetch(node, {.partitions = {{}}, .wait_ms = 20}).partitions[0].values.size(), 1U);
+}
+
+TEST(FetchMemory, IsNotWaitedForByASmallFetchWhileSomeIsFree) {
+  TestNode node;
+  create_topic(node, "t");
+  store(node, {"a"});
+  ByteBudget& memory = node.node().fetch_bytes;
+  memory.force(memory.limit_bytes() - kFetchShareBytesMin);
+  memory.wait(2 * kFetchShareBytesMin, 0, node.node().lane.loop(), [] {});
+  EXPECT_EQ(fetch(node, {.partitions = {{}}}).partitions.at(0).values, std::vector<std::string>{"a"});
+  memory.end_waiting();
 }
 
 TEST(FetchMemory, IsHeldByTheAnswerUntilItIsOver) {

@@ -18,12 +18,15 @@ namespace braid::broker {
 /// Adds up to `wanted` bytes of fetch.memory.bytes to `share`. Returns false if the share is still empty.
 ///
 /// The first fetch may take half of the memory. The fraction shrinks with what is left, so that many concurrent or
-/// stalled consumers make responses smaller long before anyone has to queue.
-inline bool take_fetch_memory(ByteBudget& budget, std::size_t wanted, ByteShare& share) {
+/// stalled consumers make responses smaller long before anyone has to queue. A fetch that is `expected` to need only
+/// the smallest share passes the queue if that much is free, so it does not wait behind a burst of large batches.
+inline bool take_fetch_memory(ByteBudget& budget, std::size_t wanted, std::size_t expected, ByteShare& share) {
   const auto left = static_cast<double>(budget.limit_bytes() - std::min(budget.limit_bytes(), budget.used_bytes()));
   const auto fair = static_cast<std::size_t>(left * left / (2 * static_cast<double>(budget.limit_bytes())));
   if (share.bytes() == 0) share = ByteShare(budget, 0);
   share.add(budget.take_up_to(std::clamp<std::size_t>(wanted, 1, std::max(kFetchShareBytesMin, fair))));
+  if (share.bytes() == 0 && expected <= kFetchShareBytesMin && left >= kFetchShareBytesMin)
+    share.become(kFetchShareBytesMin);
   return share.bytes() > 0;
 }
 
@@ -32,8 +35,10 @@ template <class Granted>
 bool queue_for_fetch_memory(Node& node, Granted granted) {
   ByteBudget& budget = node.fetch_bytes;
   if (budget.waiting_count() >= kFetchesInLineMax) return false;
-  budget.wait(kFetchQueuedShareBytes, 0, node.lane.loop(),
-              [&budget, use = std::move(granted)] { use(ByteShare(budget, kFetchQueuedShareBytes)); });
+  // Slow consumers may keep the other half.
+  const std::size_t bytes = std::min(kFetchQueuedShareBytes, budget.limit_bytes() / 2);
+  budget.wait(bytes, 0, node.lane.loop(),
+              [&budget, bytes, use = std::move(granted)] { use(ByteShare(budget, bytes)); });
   return true;
 }
 

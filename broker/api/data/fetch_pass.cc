@@ -73,7 +73,7 @@ bool FetchPass::reserve_memory() {
   std::size_t wanted = std::min(params_.max_bytes, reader_.requested_bytes());
   // Smaller responses are faster, but without a session each further request would list all partitions again.
   if (session_.id() != 0) wanted = reader_.shrink(wanted, static_cast<std::int64_t>(params_.min_bytes));
-  const bool has_memory = take_fetch_memory(node_.fetch_bytes, wanted, memory_);
+  const bool has_memory = take_fetch_memory(node_.fetch_bytes, wanted, reader_.expected_bytes(), memory_);
   reserved_bytes_ = memory_.bytes();
   return has_memory;
 }

@@ -166,8 +166,8 @@ boost::asio::awaitable<void> ShareFetchRun::acquire_round(std::vector<Candidate>
   }
   if (reader.expected_bytes() >= kShareMappedBytesMin) reader.allow_mappings(node_.mapped_reads);
   ByteShare share = std::move(granted_);
-  lacks_memory_ =
-      !take_fetch_memory(node_.fetch_bytes, std::min(bytes_left(), round.size() * kShareReadBytesMax), share);
+  const std::size_t wanted = std::min(bytes_left(), round.size() * kShareReadBytesMax);
+  lacks_memory_ = !take_fetch_memory(node_.fetch_bytes, wanted, reader.expected_bytes(), share);
   if (lacks_memory_) co_return;
   const std::size_t bytes_max = std::min(bytes_left(), share.bytes());
   for (const Candidate& each : round) each.partition->begin_read();
