@@ -24,7 +24,6 @@ namespace asio = boost::asio;
 using boost::system::error_code;
 
 constexpr auto kAsTuple = asio::as_tuple(asio::use_awaitable);
-constexpr const char* kClosedByClient = "the client closed it";
 
 }  // namespace
 
@@ -69,7 +68,7 @@ asio::awaitable<void> Connection::handshake() {
   if (!error) {
     session_.tls_established(stream_.channel().peer_subject(), context_.clock.now());
   } else if (error == asio::error::eof) {
-    session_.break_off(kClosedByClient);
+    session_.end_input();
   } else {
     session_.fail_login(std::string("TLS handshake failed: ").append(error.message()));
   }
@@ -106,9 +105,10 @@ void Connection::read_input() {
   const protocol::MutableBytes into = own.empty() ? session_.reader().shared_room(context_.scratch) : own;
   const protocol::Result<std::size_t> bytes = input_.read(into);
   if (bytes.has_value() && *bytes == 0) return;
-  if (bytes.has_error()) {
-    const error_code error = bytes.error();
-    session_.break_off(error == asio::error::eof ? kClosedByClient : error.message());
+  if (bytes.has_error() && bytes.error() == asio::error::eof) {
+    session_.end_input();
+  } else if (bytes.has_error()) {
+    session_.break_off(bytes.error().message());
   } else if (own.empty()) {
     session_.received_elsewhere(into.first(*bytes), context_.clock.now());
   } else {
@@ -228,20 +228,28 @@ void Connection::check_deadline(protocol::Instant now) {
 }
 
 const char* Connection::find_overdue(protocol::Instant now) {
-  const RequestPipeline& pipeline = session_.pipeline();
   if (context_.dispatcher.request_bytes().is_short() && session_.sends_too_slowly(now))
     return "the client sends its request too slowly while request memory is exhausted";
   const bool holds_fetch_memory = session_.replies().fetch_memory_bytes() > kStalledFetchBytesIgnored;
   if (holds_fetch_memory && context_.stalled.is_memory_exhausted(now) && session_.reads_too_slowly(now))
     return "the client reads responses too slowly while fetch memory is exhausted";
-  if (pipeline.holds_scarce_memory() && session_.reads_too_slowly(now))
+  if (session_.pipeline().holds_scarce_memory() && session_.reads_too_slowly(now))
     return "the client reads responses too slowly while the memory for pipelined requests is short";
-  // Reading has stopped behind a long Fetch or JoinGroup, so no read would notice that the client has left.
-  const bool is_parked = session_.reader().has_waiting_request() && pipeline.has_running() && !pipeline.is_pipelined();
-  if (is_parked && now - session_.active_at() >= kParkedHangupCheckAfter && has_hung_up(stream_.socket()))
-    return kClosedByClient;
+  if (has_client_left(now)) return "the client closed it while its request was waiting";
   const std::optional<protocol::Instant> deadline = session_.deadline();
   return deadline && now >= *deadline ? "idle timeout" : nullptr;
+}
+
+// No read notices a hang-up behind a long Fetch or JoinGroup, or a reset after the end of the input.
+bool Connection::has_client_left(protocol::Instant now) {
+  const RequestPipeline& pipeline = session_.pipeline();
+  const bool is_unread = session_.state() == ConnectionState::kHalfClosed ||
+                         (session_.reader().has_waiting_request() && !pipeline.is_pipelined());
+  const auto waited = now - session_.active_at();
+  if (!is_unread || !pipeline.has_running() || waited < kParkedHangupCheckAfter || !has_hung_up(stream_.socket()))
+    return false;
+  session_.note_hang_up();
+  return waited >= kHalfClosedWaitMax || is_disconnected(stream_.socket());
 }
 
 bool Connection::close_if_abandoned() {

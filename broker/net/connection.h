@@ -75,6 +75,8 @@ class Connection final : public ReplySink,
 
   /// Why the connection must be given up now, or null.
   const char* find_overdue(protocol::Instant now);
+  /// Whether a request is parked for a client that has hung up, and has been for too long.
+  bool has_client_left(protocol::Instant now);
   /// Returns whether it has closed the connection.
   bool close_if_abandoned();
   void hand_over();

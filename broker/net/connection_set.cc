@@ -128,7 +128,15 @@ void ConnectionSet::tell_left_out(std::int64_t lines) {
 void ConnectionSet::drain() {
   draining_ = true;
   const std::vector<std::shared_ptr<Connection>> all(connections_.begin(), connections_.end());
-  for (const auto& connection : all) connection->drain(kShuttingDown);
+  for (const auto& connection : all) {
+    // A client that has closed its side is most likely gone, and must not delay the shutdown.
+    const Session& session = connection->session();
+    if (session.state() == ConnectionState::kHalfClosed && session.pipeline().has_running()) {
+      connection->abort(kShuttingDown);
+    } else {
+      connection->drain(kShuttingDown);
+    }
+  }
   report_if_drained();
 }
 

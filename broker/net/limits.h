@@ -18,6 +18,9 @@ inline constexpr std::size_t kBulkFrameHeadBytes = 1024;
 /// After a request has been parked for this long, the broker checks whether its client has hung up. The delay lets
 /// acks=0 writes behind a short request take effect although their client has already left.
 inline constexpr std::chrono::seconds kParkedHangupCheckAfter{3};
+/// A client that has closed its side may still be reading, or may be gone. Its connection stays open this long for the
+/// next response, which is the clients' default request.timeout.ms.
+inline constexpr std::chrono::seconds kHalfClosedWaitMax{30};
 
 /// While more than half of the fetch memory is in use, a response gives its part back once its socket has been full for
 /// this long, or for the shorter time while a fetch waits. A fast client takes a response sooner.

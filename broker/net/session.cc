@@ -178,10 +178,19 @@ void Session::end(Ending ending) {
   enter(ConnectionState::kEnded, std::move(ending));
 }
 
-void Session::break_off(std::string reason) {
+Ending Session::broken_off(std::string reason) const {
   const bool in_request = reader_.has_partial_frame();
   if (in_request) reason += ", in the middle of a request";
-  end({in_request, std::move(reason)});
+  return {in_request, std::move(reason)};
+}
+
+void Session::break_off(std::string reason) { end(broken_off(std::move(reason))); }
+
+// The socket is read only while no request waits, so every whole request has started.
+void Session::end_input() {
+  enter(ConnectionState::kHalfClosed, broken_off("the client closed it"));
+  reader_.discard();
+  note_hang_up();
 }
 
 void Session::fail_login(std::string reason) {

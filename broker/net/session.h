@@ -28,6 +28,7 @@ enum class ConnectionState : std::uint8_t {
   kServing,
   kHandingOver,  // another broker has opened a replication stream, and gets the socket once the response is sent
   kDraining,     // the connection closes once all responses are sent
+  kHalfClosed,   // the same, because the client has closed its sending side
   kRejecting,    // a request was invalid, and the connection ends once the pipelined requests before it have completed
   kEnded,        // the socket closes after one more attempt to send the responses that are ready
   kClosed,       // nothing more is read or sent
@@ -76,6 +77,8 @@ class Session {
 
   // These change the state. The reason of the latest state stays.
   void drain(std::string reason) { enter(ConnectionState::kDraining, {false, std::move(reason)}); }
+  /// The client has closed its sending side.
+  void end_input();
   void end(Ending ending);
   /// Ends it because the client is gone or is given up. In the middle of a request, that is misbehaviour.
   void break_off(std::string reason);
@@ -83,6 +86,10 @@ class Session {
   void fail_login(std::string reason);
   /// Frees the input. Requests that are running still complete.
   void close();
+
+  /// The client has closed its sending side, though maybe behind requests that wait. This cuts the waits of its fetches
+  /// short, and closes its share sessions.
+  void note_hang_up() { client_.connection_token.reset(); }
 
   ConnectionState state() const { return state_; }
   /// Null before kEnded.
@@ -128,6 +135,7 @@ class Session {
   void apply(Login::Progress progress, protocol::Instant now);
   void reject_length(std::int32_t claimed_bytes);
   void reject(std::string reason);
+  Ending broken_off(std::string reason) const;
   void enter(ConnectionState state, Ending ending);
 
   const ConnectionSettings& settings_;

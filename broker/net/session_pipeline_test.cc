@@ -94,6 +94,25 @@ TEST_F(SessionPipelineTest, AnInvalidRequestEndsTheSessionAfterTheEarlierOnesHav
   }
 }
 
+TEST_F(SessionPipelineTest, TheEndOfTheInputWaitsUntilAllResponsesAreSent) {
+  for (const std::size_t partial_bytes : {std::size_t{0}, std::size_t{2}}) {
+    Session& session = connect();
+    send(session, ApiKey::kProduce, 3);
+    Bytes partial(partial_bytes);
+    session.received_elsewhere(partial, {});
+    session.end_input();
+    EXPECT_FALSE(session.wants_input());
+    EXPECT_EQ(session.reader().held_bytes(), 0U);
+    for (std::uint64_t slot = 0; slot < 3; ++slot) session.complete(ReplySlot{slot}, new_reply(10), {});
+    session.sent(29, {});
+    EXPECT_FALSE(session.ending() || session.drained());
+    session.sent(1, {});
+    EXPECT_TRUE(session.drained());
+    session.close();
+    EXPECT_EQ(session.ending()->misbehaved, partial_bytes > 0);
+  }
+}
+
 TEST_F(SessionPipelineTest, BoundsAConnectionByMemoryWhateverTheSizeOfItsRequests) {
   for (const std::size_t body_bytes : {std::size_t{10}, std::size_t{16} << 10, std::size_t{1} << 20}) {
     Session& session = connect();

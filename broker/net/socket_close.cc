@@ -29,14 +29,6 @@ int unconfirmed_bytes(asio::ip::tcp::socket& socket) {
   return ::ioctl(socket.native_handle(), SIOCOUTQ, &bytes) == 0 ? bytes : 0;
 }
 
-/// Whether the kernel has ended the connection. A read does not report a reset that follows the client's FIN, and the
-/// bytes that it discarded still count as unconfirmed.
-bool is_disconnected(asio::ip::tcp::socket& socket) {
-  tcp_info info{};
-  socklen_t size = sizeof info;
-  return ::getsockopt(socket.native_handle(), IPPROTO_TCP, TCP_INFO, &info, &size) == 0 && info.tcpi_state == TCP_CLOSE;
-}
-
 /// Reads and drops some input. Returns how many bytes, or nothing if the client is gone.
 std::optional<std::size_t> drop_input(asio::ip::tcp::socket& socket, protocol::MutableBytes scratch) {
   error_code error;
@@ -63,11 +55,18 @@ asio::awaitable<void> linger(asio::ip::tcp::socket& socket, protocol::MutableByt
   constexpr int kEndMarkOnly = 1;
   while (socket.is_open() && waited < std::chrono::milliseconds(kCloseLingerMsMax)) {
     const std::optional<std::size_t> dropped = drop_input(socket, scratch);
+    // The bytes that a reset has discarded still count as unconfirmed.
     if (!dropped || is_disconnected(socket) || (*dropped == 0 && unconfirmed_bytes(socket) <= kEndMarkOnly)) break;
     waited += backoff.pause();
     co_await delay(backoff.next());
     if (*dropped > 0) backoff.reset();
   }
+}
+
+bool is_disconnected(asio::ip::tcp::socket& socket) {
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  return ::getsockopt(socket.native_handle(), IPPROTO_TCP, TCP_INFO, &info, &size) == 0 && info.tcpi_state == TCP_CLOSE;
 }
 
 bool has_hung_up(asio::ip::tcp::socket& socket) {

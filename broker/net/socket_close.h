@@ -18,5 +18,7 @@ boost::asio::awaitable<void> linger(boost::asio::ip::tcp::socket& socket, protoc
 
 /// Whether the client has closed its side, even if unread bytes come first.
 bool has_hung_up(boost::asio::ip::tcp::socket& socket);
+/// Whether the kernel has ended the connection. A read does not report a reset that follows the client's FIN.
+bool is_disconnected(boost::asio::ip::tcp::socket& socket);
 
 }  // namespace braid::broker

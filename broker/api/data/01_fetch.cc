@@ -6,6 +6,7 @@
 // - Bytes count towards min_bytes up to the high watermark. A partition that has more than partition_max_bytes counts
 //   with that limit.
 // - In version 10 without a session, a fetch of one partition does not count batches that have no records.
+// - It stops waiting within kFetchClientLookMs when the client closes its sending side.
 // - A client that has exceeded its quota gets an empty response with a throttle time, and no new session.
 //
 // What a response contains:
@@ -52,6 +53,7 @@
 #include "broker/api/node.h"
 #include "broker/runtime/client_scheduler.h"
 #include "broker/security/quota/quota_set.h"
+#include "broker/share/delivery/share_sessions.h"
 #include "protocol/base/recycled_memory.h"
 #include "protocol/messages/01_fetch.h"
 
@@ -132,7 +134,7 @@ void start_fetch(Node& node, const FetchRequest& request, const ReplyHead& head,
   if (const std::int32_t throttle_ms = quota.delay_ms(); throttle_ms > 0)
     return promise.complete(throttle_fetch(node.fetch_sessions, head, context, throttle_ms));
 
-  FetchClient client{head, std::move(promise), std::move(quota)};
+  FetchClient client{head, std::move(promise), std::move(quota), facts.connection_token};
   FetchParams params = make_fetch_params(node, request, client, facts);
   const auto run = std::allocate_shared<FetchRun>(protocol::RecyclingAllocator<FetchRun>(), node, std::move(client),
                                                   std::move(params), std::move(context));
@@ -143,6 +145,8 @@ void start_fetch(Node& node, const FetchRequest& request, const ReplyHead& head,
 
 protocol::Result<Answer> answer_fetch(RequestContext& context) {
   Node& node = context.node;
+  std::shared_ptr<void>& token = context.client.connection_token;
+  if (token.use_count() == 0) token = node.share_sessions.new_connection_token();
   if (node.lane.here()) {
     FetchRequest request;
     protocol::Reader in(context.body);

@@ -44,7 +44,7 @@ boost::asio::awaitable<void> FetchRun::start_after(RemoteTurns overdue) {
 }
 
 boost::asio::awaitable<void> FetchRun::wait_and_respond() {
-  FetchWait wait(node_, *context_.session, client_.promise);
+  FetchWait wait(node_, *context_.session, client_.promise, client_.connection);
   bool has_expired = false;
   while (!has_expired && !can_respond()) {
     const FetchWait::Condition condition{deadline(), pass_.missing_bytes(), pass_.lacks_memory()};

@@ -19,6 +19,7 @@ struct FetchClient {
   ReplyHead head;
   ReplyPromise promise;
   QuotaMeter quota;
+  std::weak_ptr<void> connection;  // expires when the client closes its sending side
 };
 
 /// Serves one Fetch request: it makes a pass over the partitions, and waits and repeats that until it can respond.

@@ -49,7 +49,7 @@ boost::asio::awaitable<bool> FetchWait::await_wake_up(Condition condition) {
                                                                   std::chrono::milliseconds(kFetchClientLookMs));
     const bool was_woken = co_await wake_up_.wait(timeout);
     if (was_woken) break;
-    has_expired = node_.clock.now() >= condition.deadline || promise_.is_pointless();
+    has_expired = node_.clock.now() >= condition.deadline || connection_.expired() || promise_.is_pointless();
   }
   WaitingFetch::unlink();
   session_.on_news = nullptr;

@@ -23,12 +23,16 @@ class FetchWait final : private WaitingFetch {
     bool needs_memory = false;
   };
 
-  /// The arguments must outlive this object.
-  FetchWait(Node& serving, FetchSession& session, const ReplyPromise& promise)
-      : node_(serving), session_(session), promise_(promise), wake_up_(serving.lane.loop()) {}
+  /// The references must outlive this object. `connection` is the client's ClientFacts::connection_token.
+  FetchWait(Node& serving, FetchSession& session, const ReplyPromise& promise, std::weak_ptr<void> connection)
+      : node_(serving),
+        session_(session),
+        promise_(promise),
+        connection_(std::move(connection)),
+        wake_up_(serving.lane.loop()) {}
 
   /// Waits until the missing bytes have become readable, a partition has changed in another way, memory has been
-  /// granted or the broker shuts down. Returns true if instead the deadline has passed or the client has disconnected.
+  /// granted or the broker shuts down. Returns true if instead the deadline has passed or the client has hung up.
   boost::asio::awaitable<bool> until(Condition condition);
   /// Returns the memory that was granted, if any. Releasing it would send the fetch to the back of the queue.
   ByteShare take_granted_memory() { return std::move(granted_); }
@@ -42,6 +46,7 @@ class FetchWait final : private WaitingFetch {
   Node& node_;
   FetchSession& session_;
   const ReplyPromise& promise_;
+  const std::weak_ptr<void> connection_;
   Trigger wake_up_;
   std::size_t missing_bytes_ = 0;
   ByteShare granted_;

@@ -49,7 +49,7 @@ class FetchWakeUp : public testing::Test {
   FetchSession session_{1, false};
   FetchedPartition& entry_ = session_.ask({{}, "t", 0}, {});
   ReplyPromise promise_;
-  FetchWait wait_{node_.node(), session_, promise_};
+  FetchWait wait_{node_.node(), session_, promise_, {}};
   std::optional<bool> has_expired_;
   SharedAccount resumed_as_;
   std::string events_;
