@@ -98,7 +98,7 @@ def offsets(context: Context) -> None:
     topics = [{"name": partitions[0][0], "partition_indexes": [index for _, index in partitions]}]
     for offset, _ in enumerate(context.every_version(*MEMBER_EPOCH_VERSIONS, lowest=MEMBER_EPOCH_VERSIONS), 10):
         old.commit(dict.fromkeys(partitions, offset))
-        asked = {"group_id": group, "topics": topics}
+        asked: Fields = {"group_id": group, "topics": topics}
         response = context.ok("offset_fetch", **asked, groups=[{**asked, "member_id": old.id, "member_epoch": old.epoch}])
         fetched, = response.get("groups", [response])
         context.expect("the offsets that a member fetches", {key: each["committed_offset"] for key, each in entries_of(fetched["topics"]).items()},
