@@ -174,7 +174,7 @@ def cell(text):
 def docs_rule(rule: str) -> str:
     """The valid values of a key, with the notation for lists spelled out."""
     if found := re.fullmatch(r"list of (.*); no duplicates; empty=([yn]); null=[yn]", rule):
-        return "distinct items" + ("" if found[1] == "any" else f" of {found[1]}") + (", at least one" if found[2] == "n" else "")
+        return ("distinct items" if found[1] == "any" else f"items of {found[1]}") + (", at least one" if found[2] == "n" else "")
     return "" if rule == "-" else rule
 
 

@@ -66,7 +66,8 @@ std::optional<ValueRule> parse_list_rule(std::string_view text) {
   } else if (!take(text, "any")) {
     return std::nullopt;
   }
-  rule.distinct = take(text, "; no duplicates");
+  // As in Kafka, a choice among fixed items may repeat one. Repeated directories or listeners are a mistake.
+  rule.distinct = take(text, "; no duplicates") && rule.one_of.empty();
   if (take(text, "; empty=n")) {
     rule.empty_allowed = false;
   } else if (!take(text, "; empty=y")) {
@@ -192,6 +193,12 @@ std::string list_words(const ValueRule& rule) {
   return text;
 }
 
+std::vector<std::string_view> without_repeats(std::vector<std::string_view> items) {
+  std::set<std::string_view> seen;
+  std::erase_if(items, [&](std::string_view item) { return !seen.insert(item).second; });
+  return items;
+}
+
 }  // namespace
 
 std::optional<ValueRule> parse_value_rule(std::string_view notation) {
@@ -259,7 +266,7 @@ std::string normal_form(ConfigType type, std::string_view value) {
     case ConfigType::kDouble:
       return java_double(parse_number(value).value_or(0));
     case ConfigType::kList:
-      return join_list(split_list(value));
+      return join_list(without_repeats(split_list(value)));
     case ConfigType::kString:
     case ConfigType::kClass:
     case ConfigType::kPassword:

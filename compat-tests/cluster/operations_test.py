@@ -8,7 +8,7 @@ import unittest
 
 from harness.cluster import Cluster
 from harness.cluster_admin import BROKER, PREFERRED, TOPIC, UNCLEAN, Admin
-from harness.records_on_the_wire import batch_around, record_batch, varint
+from harness.records_on_the_wire import record_batch
 from harness.server_process import wait_until
 
 UNKNOWN_TOPIC, LEADER_NOT_AVAILABLE, NOT_LEADER, TOPIC_EXISTS, INVALID_FACTOR, INVALID_ASSIGNMENT, INVALID_CONFIG, INVALID_REQUEST = 3, 5, 6, 36, 38, 39, 40, 42
@@ -21,8 +21,7 @@ SETTINGS = {"broker.session.timeout.ms": 60_000, "offsets.topic.num.partitions":
 
 
 def tagged_batch(tag, value):
-    record = b"\0\0\0" + varint(-1) + varint(len(value)) + value + varint(1) + varint(4) + b"kind" + varint(len(tag)) + tag
-    return batch_around(varint(len(record)) + record, 1)
+    return record_batch(1, value, headers=[("kind", tag)])
 
 
 class OperationsCase(unittest.TestCase):
@@ -199,7 +198,8 @@ class HealthyCluster(OperationsCase):
             self.read(3, topic, 1)
             self.assertEqual(admin.reassign(topic, [2, 3, 1]), 0)
         results = admin.call("elect_leaders", 2, topic_partitions=None)["replica_election_results"]
-        self.assertEqual({each["topic"]: each["partition_result"][0]["error_code"] for each in results}, {f"preferred-{mode}": 0 for mode in MODES})
+        elected = {each["topic"]: partition["error_code"] for each in results for partition in each["partition_result"]}
+        self.assertEqual(elected, {f"preferred-{mode}": 0 for mode in MODES})
 
     def test_a_view_moves_with_its_source(self):
         self.create("source", [1], {"tag.header": "kind"})

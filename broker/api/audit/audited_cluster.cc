@@ -84,12 +84,14 @@ void audit_elect_leaders(AuditedExchange& exchange) {
   using audited_cluster::election_entry, audited_cluster::record_election;
   const auto request = exchange.request<protocol::ElectLeadersRequest>();
   const auto response = exchange.response<protocol::ElectLeadersResponse>();
+  bool has_results = false;
   for (const auto& topic : response.replica_election_results) {
+    has_results = has_results || !topic.partition_result.empty();
     for (const auto& result : topic.partition_result)
       record_election(exchange, topic.topic, result.partition_id,
                       election_entry(request.election_type, exchange.status_of(&result)));
   }
-  if (!response.replica_election_results.empty()) return;
+  if (has_results) return;
   AuditEntry entry = election_entry(request.election_type, exchange.status_of(&response));
   if (request.topic_partitions) {
     for (const auto& topic : *request.topic_partitions)

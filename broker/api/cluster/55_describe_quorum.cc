@@ -2,7 +2,8 @@
 //
 // - The controller is reported as the leader and only voter, because a cluster's real quorum is etcd's. The offsets
 //   are those of this broker's copy of the metadata.
-// - The log is partition 0 of __cluster_metadata; another: UNKNOWN_TOPIC_OR_PARTITION for it.
+// - The log is partition 0 of __cluster_metadata. As in Kafka, a request for anything else, or for more, gets
+//   UNKNOWN_TOPIC_OR_PARTITION for every partition, and no nodes.
 // - 1 when a replica fetched last: a leader has always just done so. 2 nodes with their listeners, and messages.
 // - While etcd has an alarm, the partition has a message that explains it, but no error code.
 #include "broker/api/handlers.h"
@@ -29,6 +30,20 @@ namespace describe_quorum_api {
 
 using ToldPartition = DescribeQuorumResponse::PartitionData;
 
+bool asks_only_for_the_log(const DescribeQuorumRequest& request) {
+  if (request.topics.size() != 1) return false;
+  const auto& topic = request.topics[0];
+  return topic.topic_name == kMetadataTopic && topic.partitions.size() == 1 && topic.partitions[0].partition_index == 0;
+}
+
+ToldPartition unknown_partition(std::int32_t index) {
+  ToldPartition told;
+  told.partition_index = index;
+  told.error_code = ErrorCode::kUnknownTopicOrPartition;
+  told.error_message = "The request must name only partition 0 of __cluster_metadata.";
+  return told;
+}
+
 /// The quorum of one.
 class Quorum {
  public:
@@ -40,14 +55,8 @@ class Quorum {
     leader_.last_caught_up_timestamp = leader_.last_fetch_timestamp;
   }
 
-  ToldPartition tell(std::string_view topic, std::int32_t index) const {
+  ToldPartition tell() const {
     ToldPartition told;
-    told.partition_index = index;
-    if (topic != kMetadataTopic || index != 0) {
-      told.error_code = ErrorCode::kUnknownTopicOrPartition;
-      told.error_message = "Only partition 0 of __cluster_metadata has a quorum.";
-      return told;
-    }
     if (!alarm_.empty()) told.error_message = alarm_;
     told.leader_id = leader_.replica_id;
     told.leader_epoch = log_.leader_epoch().value;
@@ -72,10 +81,11 @@ boost::asio::awaitable<void> describe(Node& node, std::unique_ptr<KeptRequest<De
     response.error_message = kClusterDenied;
     co_return request->reply(response);
   }
+  const bool is_valid = asks_only_for_the_log(request->message);
   std::vector<DescribeQuorumResponse::TopicData> topics;
   for (const auto& asked : request->message.topics) {
     topics.push_back({asked.topic_name, mapped(request->arena, asked.partitions, [&](const auto& partition) {
-                        return quorum.tell(asked.topic_name, partition.partition_index);
+                        return is_valid ? quorum.tell() : unknown_partition(partition.partition_index);
                       })});
   }
   response.topics = topics;
@@ -89,7 +99,7 @@ boost::asio::awaitable<void> describe(Node& node, std::unique_ptr<KeptRequest<De
       listeners.push_back({address.listener, address.host, address.port});
   }
   const DescribeQuorumResponse::Node voter{controller, listeners};
-  if (request->head.version >= 2) response.nodes = {&voter, 1};
+  if (is_valid && request->head.version >= 2) response.nodes = {&voter, 1};
   request->reply(response);
   co_return;
 }

@@ -125,7 +125,7 @@ TEST(ElectLeaders, FindsEveryLeaderInPlace) {
   }
 }
 
-TEST(ElectLeaders, HasNothingToTellOfAllPartitionsAndRefusesUnknownTypes) {
+TEST(ElectLeaders, ListsUntouchedTopicsWithoutPartitionsAndRefusesUnknownTypes) {
   TestNode node;
   create_topic(node, "t", 2);
   protocol::ElectLeadersRequest request;
@@ -134,7 +134,9 @@ TEST(ElectLeaders, HasNothingToTellOfAllPartitionsAndRefusesUnknownTypes) {
     request.election_type = type;
     const auto response = node.ask<protocol::ElectLeadersResponse>(request, 2);
     EXPECT_EQ(response.error_code, ErrorCode::kNone);
-    EXPECT_TRUE(response.replica_election_results.empty());
+    ASSERT_EQ(response.replica_election_results.size(), 1U);
+    EXPECT_EQ(response.replica_election_results[0].topic, "t");
+    EXPECT_TRUE(response.replica_election_results[0].partition_result.empty());
   }
   for (const std::int8_t type : {std::int8_t{-1}, std::int8_t{2}}) {
     request.election_type = type;
@@ -187,8 +189,8 @@ TEST(ListPartitionReassignments, ListsNone) {
 TEST(DescribeQuorum, ThisBrokerLeadsAndVotesAlone) {
   TestNode node;
   using Request = protocol::DescribeQuorumRequest;
-  const Request::PartitionData partitions[] = {{0}, {1}};
-  const Request::TopicData topics[] = {{"__cluster_metadata", partitions}, {"other", partitions}};
+  const Request::PartitionData partitions[] = {{0}};
+  const Request::TopicData topics[] = {{"__cluster_metadata", partitions}};
   Request request;
   request.topics = topics;
   for (std::int16_t version = 0; version <= 2; ++version) {
@@ -204,10 +206,22 @@ TEST(DescribeQuorum, ThisBrokerLeadsAndVotesAlone) {
     EXPECT_EQ(told.current_voters[0].log_end_offset, told.high_watermark);
     EXPECT_EQ(told.current_voters[0].last_caught_up_timestamp > 0, version >= 1);
     EXPECT_TRUE(told.observers.empty());
-    EXPECT_EQ(response.topics[0].partitions[1].error_code, ErrorCode::kUnknownTopicOrPartition);
-    EXPECT_EQ(response.topics[1].partitions[0].error_code, ErrorCode::kUnknownTopicOrPartition);
     EXPECT_EQ(response.nodes.size(), version >= 2 ? 1U : 0U);
   }
+}
+
+TEST(DescribeQuorum, RefusesEveryPartitionOfARequestForMoreThanTheLog) {
+  TestNode node;
+  using Request = protocol::DescribeQuorumRequest;
+  const Request::PartitionData partitions[] = {{0}, {1}};
+  const Request::TopicData topics[] = {{"__cluster_metadata", partitions}};
+  Request request;
+  request.topics = topics;
+  const auto response = node.ask<protocol::DescribeQuorumResponse>(request, 2);
+  ASSERT_EQ(response.topics[0].partitions.size(), 2U);
+  for (const auto& each : response.topics[0].partitions)
+    EXPECT_EQ(each.error_code, ErrorCode::kUnknownTopicOrPartition);
+  EXPECT_TRUE(response.nodes.empty());
 }
 
 std::set<std::pair<int, std::string>> listed(TestNode& node, std::vector<std::int8_t> types, std::int16_t version) {

@@ -115,13 +115,14 @@ TEST(FetchSessions, GoOnWithTheNextTopicOfANameAndNeverOfAnId) {
     };
     const bool by_name = version < 13;
     ASSERT_EQ(delete_topic(node, "t"), ErrorCode::kNone);
-    EXPECT_EQ(next().error, by_name ? ErrorCode::kUnknownTopicOrPartition : ErrorCode::kUnknownTopicId);
+    EXPECT_EQ(next().error, ErrorCode::kUnknownTopicOrPartition);
     create_topic(node, "t");
     store(node, {"new"});
-    EXPECT_EQ(next().error, by_name ? ErrorCode::kOffsetOutOfRange : ErrorCode::kUnknownTopicId) << "it begins anew";
+    EXPECT_EQ(next().error, by_name ? ErrorCode::kOffsetOutOfRange : ErrorCode::kInconsistentTopicId)
+        << "it begins anew";
     asking.partitions = {{.offset = 0}};
     const Told told = next();
-    EXPECT_EQ(told.error, by_name ? ErrorCode::kNone : ErrorCode::kUnknownTopicId);
+    EXPECT_EQ(told.error, by_name ? ErrorCode::kNone : ErrorCode::kInconsistentTopicId);
     EXPECT_EQ(told.values, by_name ? std::vector<std::string>{"new"} : std::vector<std::string>{});
   }
 }

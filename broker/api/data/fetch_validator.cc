@@ -29,7 +29,7 @@ FetchResult FetchValidator::validate(FetchedPartition& entry) const {
   attach_replica(entry);
   const Partition* const partition = entry.partition();
   if (partition == nullptr) {
-    result.error = missing_replica_error(entry.key());
+    result.error = missing_replica_error(entry);
     return result;
   }
   result.log_start_offset = partition->log_start().value;
@@ -71,16 +71,21 @@ void FetchValidator::attach_replica(FetchedPartition& entry) const {
   const auto image = node_.metadata.image();
   const TopicImage* const topic = find_topic(*image, entry.key());
   if (topic == nullptr) return;
+  if (uses_topic_ids_ && has_session_) entry.resolved_name = topic->name;
   if (topic->settings->view) entry.view_settings = topic->settings;
   if (Partition* const partition = node_.registry.find(image->stored_topic(*topic).id, entry.key().partition))
     entry.attach(*partition);
 }
 
-ErrorCode FetchValidator::missing_replica_error(const FetchKey& key) const {
+ErrorCode FetchValidator::missing_replica_error(const FetchedPartition& entry) const {
   const auto image = node_.metadata.image();
-  const TopicImage* const topic = find_topic(*image, key);
-  if (topic == nullptr) return uses_topic_ids_ ? ErrorCode::kUnknownTopicId : ErrorCode::kUnknownTopicOrPartition;
-  return to_kafka(find_replica(node_.registry, &image->stored_topic(*topic), key.partition).error());
+  if (const TopicImage* const topic = find_topic(*image, entry.key()))
+    return to_kafka(find_replica(node_.registry, &image->stored_topic(*topic), entry.key().partition).error());
+  if (!uses_topic_ids_) return ErrorCode::kUnknownTopicOrPartition;
+  if (entry.resolved_name.empty()) return ErrorCode::kUnknownTopicId;
+  // As in Kafka, a session remembers the name of a deleted topic, which a new topic may have taken.
+  return image->find(entry.resolved_name) == nullptr ? ErrorCode::kUnknownTopicOrPartition
+                                                     : ErrorCode::kInconsistentTopicId;
 }
 
 ErrorCode FetchValidator::check_replica(const FetchedPartition& entry, FetchResult& result) const {

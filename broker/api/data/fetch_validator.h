@@ -13,7 +13,7 @@ class FetchValidator {
  public:
   /// The arguments must outlive this object.
   FetchValidator(Node& node, const FetchParams& params, const FetchSession& session)
-      : node_(node), params_(params), uses_topic_ids_(session.by_id()) {}
+      : node_(node), params_(params), uses_topic_ids_(session.by_id()), has_session_(session.id() != 0) {}
 
   /// Returns the partition's offsets or its error. Unless there is an error, `entry` is then attached to the local
   /// replica. Every pass validates again, so a revoked ACL also stops a session that is already open.
@@ -23,7 +23,7 @@ class FetchValidator {
   const TopicImage* find_topic(const MetadataImage& image, const FetchKey& key) const;
   bool authorize(FetchedPartition& entry) const;
   void attach_replica(FetchedPartition& entry) const;
-  protocol::ErrorCode missing_replica_error(const FetchKey& key) const;
+  protocol::ErrorCode missing_replica_error(const FetchedPartition& entry) const;
   protocol::ErrorCode check_replica(const FetchedPartition& entry, FetchResult& result) const;
   protocol::ErrorCode check_offset(const FetchedPartition& entry, FetchResult& result) const;
   bool may_fetch_from_follower(const Partition& follower) const;
@@ -31,6 +31,7 @@ class FetchValidator {
   Node& node_;
   const FetchParams& params_;
   const bool uses_topic_ids_;
+  const bool has_session_;
 };
 
 }  // namespace braid::broker

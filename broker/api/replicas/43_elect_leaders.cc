@@ -4,7 +4,8 @@
 // - Unclean (1): a partition without a writable leader elects the longest log among its live replicas, else
 //   ELIGIBLE_LEADERS_NOT_AVAILABLE.
 // - The response waits for the new leaders if timeout_ms is positive. After REQUEST_TIMED_OUT the election goes on.
-// - Null partitions: all, and those with ELECTION_NOT_NEEDED are left out. A view stands for its source.
+// - Null partitions: all. Every topic is listed, without its partitions that have ELECTION_NOT_NEEDED.
+// - A view stands for its source.
 // - 1 adds the type; an unknown one is INVALID_REQUEST for the request and each partition. 2 is flexible.
 #include "broker/api/handlers.h"
 
@@ -109,7 +110,8 @@ std::vector<PartitionOperation> partitions_needing_election(const MetadataImage&
   return operations;
 }
 
-void respond(KeptRequest<ElectLeadersRequest>& request, ErrorCode error,
+/// `image` is the one from which the operations of a request for all partitions were made, in its order of topics.
+void respond(KeptRequest<ElectLeadersRequest>& request, ErrorCode error, const MetadataImage& image,
              std::span<const PartitionOperation> operations) {
   std::vector<ElectLeadersResponse::ReplicaElectionResult> topics;
   const auto add_topic = [&](std::string_view name, std::size_t count) {
@@ -121,10 +123,11 @@ void respond(KeptRequest<ElectLeadersRequest>& request, ErrorCode error,
   };
   if (const auto& named = request.message.topic_partitions) {
     for (const auto& topic : *named) add_topic(topic.topic, topic.partitions.size());
-  }
-  while (!operations.empty()) {  // those of a request for all partitions, sorted by topic
-    const std::string_view name = operations.front().topic;
-    add_topic(name, std::ranges::equal_range(operations, name, {}, &PartitionOperation::topic).size());
+  } else if (error == ErrorCode::kNone) {
+    for (const auto& topic : image.by_name) {
+      const std::string_view name = topic->name;
+      add_topic(name, std::ranges::equal_range(operations, name, {}, &PartitionOperation::topic).size());
+    }
   }
   ElectLeadersResponse response;
   if (request.head.version > 0) response.error_code = error;  // version 0 has errors only for partitions
@@ -136,15 +139,15 @@ asio::awaitable<void> elect(Node& node, std::unique_ptr<KeptRequest<ElectLeaders
   const std::int8_t type = request->message.election_type;
   std::vector<PartitionOperation> operations = named_partitions(request->message);
   if (operations.size() > kPartitionOperationsMax) co_return request->refuse_as_too_large();
+  const auto image = node.metadata.image();  // owns the topic names of a request for all partitions
   const auto reject = [&](ErrorCode error, std::string_view message) {
     for (PartitionOperation& operation : operations) operation.fail(error, message);
-    respond(*request, error, operations);
+    respond(*request, error, *image, operations);
   };
   if (!request->client.permissions.authorize(AclOperation::kAlter, kClusterResource))
     co_return reject(ErrorCode::kClusterAuthorizationFailed, kClusterDenied);
   if (type != kPreferred && type != kUnclean) co_return reject(ErrorCode::kInvalidRequest, "Unknown election type.");
 
-  const auto image = node.metadata.image();  // owns the topic names of a request for all partitions
   const bool for_all = !request->message.topic_partitions;
   if (for_all) operations = partitions_needing_election(*image, type);
   const DecideOperation decide = type == kPreferred ? elect_preferred : elect_unclean;
@@ -152,7 +155,7 @@ asio::awaitable<void> elect(Node& node, std::unique_ptr<KeptRequest<ElectLeaders
   if (request->message.timeout_ms > 0) co_await await_leaders(node, request->message, operations);
   if (for_all)
     std::erase_if(operations, [](const auto& each) { return each.status.error == ErrorCode::kElectionNotNeeded; });
-  respond(*request, ErrorCode::kNone, operations);
+  respond(*request, ErrorCode::kNone, *image, operations);
 }
 
 }  // namespace elect_leaders_api

@@ -90,6 +90,10 @@ void ClassicRebalancer::after_removal(Group& group, GroupTime time, GroupOutcome
     case GroupState::kReconciling:
     case GroupState::kNotReady:
     case GroupState::kDead:
+      // As in Kafka, a group that never had a member stays Empty until the next check of offset expiry.
+      if (group.pending_count() == 0 && groups_.durable().find(group.id()) == nullptr &&
+          groups_.size() < kUnwrittenGroupsMax)
+        return out.records.push_back(group.record());
       return drop_if_unused(group);
     case GroupState::kPreparingRebalance:
       return complete_join_if_ready(group, time, out);

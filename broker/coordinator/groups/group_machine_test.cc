@@ -124,8 +124,13 @@ TEST(GroupMembers, ANewDynamicMemberIsToldItsIdFirstAndAnUnusedIdExpires) {
   unused.join({.session = 6'000ms, .id_required = true});
   unused.advance(5'999ms);
   EXPECT_EQ(unused.state(), GroupState::kEmpty);
+  unused.expire();
   unused.advance(1ms);
+  unused.restart();
+  EXPECT_EQ(unused.state(), GroupState::kEmpty) << "until the next cleanup";
+  unused.expire();
   EXPECT_EQ(unused.state(), GroupState::kDead);
+  EXPECT_EQ(unused.machine().durable().live_records().bytes(), 0);
 }
 
 TEST(GroupMembers, ARebalanceWaitsForAnIdThatWasHandedOutUntilItExpires) {

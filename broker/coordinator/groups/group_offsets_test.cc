@@ -228,6 +228,18 @@ TEST(GroupOffsets, OffsetsOfASubscribedTopicAreNotDeleted) {
   EXPECT_FALSE(world.committed("other"));
 }
 
+TEST(GroupOffsets, AGroupThatLosesItsLastOffsetStaysEmptyUntilTheNextCleanup) {
+  World world;
+  world.commit(1);
+  world.settle([&](GroupOutcome& out) { world.machine().offsets().delete_offsets("g", {{"t", 0}}, out); });
+  EXPECT_EQ(world.state(), GroupState::kEmpty);
+  world.restart();
+  EXPECT_EQ(world.state(), GroupState::kEmpty);
+  world.expire();
+  EXPECT_EQ(world.state(), GroupState::kDead);
+  EXPECT_EQ(world.machine().durable().live_records().bytes(), 0);
+}
+
 /// Of one partition of `topic`.
 ErrorCode error_of_deletion(World& world, std::string_view topic) {
   GroupOutcome out;

@@ -2,8 +2,11 @@
 
 #include <algorithm>
 #include <limits>
+#include <memory>
 #include <set>
+#include <utility>
 
+#include "broker/coordinator/groups/group.h"
 #include "broker/coordinator/groups/limits.h"
 #include "protocol/base/utf8.h"
 
@@ -21,6 +24,20 @@ bool is_longer(std::string_view text, std::size_t length_max) {
 std::int64_t later(protocol::WallTime now, std::int64_t ms) {
   return ms > std::numeric_limits<std::int64_t>::max() - now.milliseconds ? std::numeric_limits<std::int64_t>::max()
                                                                           : now.milliseconds + ms;
+}
+
+std::size_t count_offsets(const DurableGroups::DurableGroup& durable) {
+  std::size_t count = 0;
+  for (const auto& [topic, partitions] : durable.offsets) count += partitions.size();
+  return count;
+}
+
+/// As in Kafka, a group that loses its last offset stays Empty until the next check of offset expiry.
+void keep_as_empty(GroupTable& groups, std::string_view group_id, GroupOutcome& out) {
+  if (groups.size() >= kUnwrittenGroupsMax) return;
+  auto group = std::make_unique<Group>(std::string(group_id));
+  out.records.push_back(group->record());
+  groups.add(group_id, std::move(group));
 }
 
 }  // namespace
@@ -78,6 +95,8 @@ OffsetStore::DeletedOffsets OffsetStore::delete_offsets(std::string_view group_i
     if (!in_use && exists && seen.emplace(each.topic, each.partition).second)
       out.records.push_back(record_of_no_offset({group_id, each.topic, each.partition}));
   }
+  if (group == nullptr && !seen.empty() && seen.size() >= count_offsets(*durable_.find(group_id)))
+    keep_as_empty(groups_, group_id, out);
   return deleted;
 }
 

@@ -72,6 +72,8 @@ TEST_F(PendingOffsets, AreDeletedWithTheirTopicGroupOrOffset) {
     commit(20, kProducer);
     world.settle([&](GroupOutcome& out) { deletion.second(world.machine(), out); });
     world.machine().end_transaction(kProducer, true);
+    EXPECT_FALSE(world.committed()) << deletion.first;
+    world.expire();
     EXPECT_TRUE(durable().groups().empty()) << deletion.first;
   }
 }

@@ -63,6 +63,7 @@ class FetchedPartition final
 
   FetchPosition position;
   std::shared_ptr<const TopicSettings> view_settings;  // set for a view; partition() is then that of its source
+  std::string resolved_name;  // in a session by id, the name that the id had when it was last found
   std::int64_t told_high_watermark = -1;
   std::int64_t told_start = -1;
 
