@@ -13,9 +13,10 @@ namespace braid::broker {
 ///
 ///   [1,...]   [0,...,0.5]   [1,...,9] or -1              a range of numbers, ends included
 ///   [sync, async]   (case insensitive) [ES256, RS256]     one of these
-///   list of any; no duplicates; empty=y; null=n           each item once; given items, as in list of [a, b], may
-///   repeat non-empty string   non-null string   non-empty list [partitionId]:[brokerId],[partitionId]:[brokerId],...
-///   pairs of numbers; or the one item *
+///   list of any; no duplicates; empty=y; null=n           each item once
+///   list of [a, b]; no duplicates; empty=y; null=n        only these items, which may be repeated
+///   non-empty string   non-null string   non-empty list
+///   [partitionId]:[brokerId],[partitionId]:[brokerId],...   pairs of numbers; or the one item *
 struct ValueRule {
   std::optional<double> least;
   std::optional<double> greatest;
