@@ -216,6 +216,7 @@ void Connection::send_when_writable() {
 void Connection::check_deadline(protocol::Instant now) {
   if (close_if_abandoned()) return;
   if (input_.check_for_reset()) settle_soon();
+  if (writer_.awaits_disk()) session_.restart_rate(now);  // a slow disk must not count as a slow client
   if (const Login* login = session_.login(); login != nullptr && login->has_timed_out(now)) {
     session_.fail_login("the client did not authenticate within connections.authentication.timeout.ms");
     close();
@@ -249,7 +250,8 @@ bool Connection::has_client_left(protocol::Instant now) {
   if (!is_unread || !pipeline.has_running() || waited < kParkedHangupCheckAfter || !has_hung_up(stream_.socket()))
     return false;
   session_.note_hang_up();
-  return waited >= kHalfClosedWaitMax || is_disconnected(stream_.socket());
+  const bool is_draining = session_.state() == ConnectionState::kDraining;  // a shutdown does not wait that long
+  return is_draining || waited >= kHalfClosedWaitMax || is_disconnected(stream_.socket());
 }
 
 bool Connection::close_if_abandoned() {

@@ -38,6 +38,7 @@ class CommitHistory final : public boost::asio::execution_context::service {
   struct Group {
     protocol::Instant committed_at = {};
     int progress_commits = 0;
+    std::uint64_t connection_number = 0;             // that last committed a partition which was remembered already
     std::map<std::size_t, Position> positions = {};  // by a hash of the partition
   };
   using Groups = std::map<std::size_t, Group>;  // by a hash of the client and the group id
@@ -89,13 +90,16 @@ void CommitHistory::observe(const Commit& commit) {
 // An idle consumer repeats its offsets on one connection. On a new connection, that is a tool that repeats its reset.
 CommitHistory::Movement CommitHistory::compare(const Group& group, const Commit& commit) {
   const bool is_full = group.positions.size() == kStandaloneOffsetsMax;
+  // A partition that cannot be remembered may be rewound, so only the consumer's own connection is trusted with it.
+  const bool is_trusted =
+      group.progress_commits == kAuditedProgressCommitsMax && group.connection_number == commit.connection_number;
   Movement movement;
   for (const auto& topic : commit.request.topics) {
     for (const auto& partition : topic.partitions) {
       const auto known = group.positions.find(RequestHash()(topic.name, topic.topic_id, partition.partition_index));
       if (known == group.positions.end()) {
         movement.adds_partition = movement.adds_partition || !is_full;
-        movement.continues = movement.continues || (is_full && group.progress_commits == kAuditedProgressCommitsMax);
+        movement.continues = movement.continues || (is_full && is_trusted);
       } else if (partition.committed_offset < known->second.offset) {
         movement.rewinds = true;
       } else if (partition.committed_offset > known->second.offset ||
@@ -122,6 +126,7 @@ void CommitHistory::remember(Group& group, const Commit& commit) {
       const Position position{partition.committed_offset, commit.connection_number};
       if (const auto known = group.positions.find(hash); known != group.positions.end()) {
         known->second = position;
+        group.connection_number = commit.connection_number;
       } else if (group.positions.size() < kStandaloneOffsetsMax && position_count_ < kStandaloneBrokerOffsetsMax) {
         group.positions.emplace(hash, position);
         ++position_count_;

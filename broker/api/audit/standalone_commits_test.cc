@@ -55,6 +55,16 @@ TEST_F(StandaloneCommitsTest, JudgeEachGroupOfAConnectionSeparately) {
   EXPECT_EQ(commit(0, 50, "8"), 0);
 }
 
+TEST_F(StandaloneCommitsTest, AuditAPartitionThatIsNotRememberedOnAnotherConnection) {
+  const auto beyond = static_cast<std::int32_t>(kStandaloneOffsetsMax);
+  for (std::int32_t index = 0; index < beyond; ++index) commit(index, 0);
+  consume();
+  EXPECT_EQ(commit(beyond, 5), 0);
+  connect();
+  EXPECT_EQ(commit(beyond, 0), 1);
+  EXPECT_EQ(commit(beyond + 1, 0), 1);
+}
+
 TEST_F(StandaloneCommitsTest, AuditGroupsBeyondTheLimitUntilOthersHavePaused) {
   for (std::size_t group = 0; group < kStandaloneBrokerOffsetsMax; ++group) commit(0, 0, std::to_string(group));
   EXPECT_EQ(consume(), 100);
