@@ -97,6 +97,18 @@ def never_compacts(call: Call) -> None:
     edit(call.request, "configs", lambda configs: [*(each for each in configs if "compaction.lag" not in each["name"]), delay])
 
 
+@fault("compaction keeps", "create_topics", "Kafka Streams and Kafka Connect cannot create their internal topics.")
+def closes_on_compacted_topics(call: Call) -> None:
+    if any("compact" in (each["value"] or "") for each in having(call.request, "value")):
+        raise ConnectionError
+
+
+@fault("LogAppendTime replaces", "create_topics", "A topic with LogAppendTime cannot be created, and the error does not say why.")
+def fails_to_create_topics_with_append_time(call: Call) -> None:
+    if any(each["value"] == "LogAppendTime" for each in having(call.request, "value")):
+        call.response = {"topics": [{"name": each["name"], "error_code": CODES["UNKNOWN_SERVER_ERROR"]} for each in call.request["topics"]]}
+
+
 @fault("compaction keeps", "fetch", "A table that is restored from a compacted topic lacks keys.")
 def loses_records_in_compaction(call: Call) -> None:
     def without_survivor(batches: list[bytes]) -> list[bytes]:

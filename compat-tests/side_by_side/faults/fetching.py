@@ -125,6 +125,12 @@ def searches_after_the_timestamp(call: Call) -> None:
     edit(call.request, "timestamp", lambda timestamp: timestamp + (timestamp >= 0))
 
 
+@fault("found by timestamp", "list_offsets", "offsetsForTimes gives wrong positions when the partitions have different times.")
+def searches_all_partitions_for_the_first_timestamp(call: Call) -> None:
+    first = partitions(call.request["topics"])[0][1]["timestamp"]
+    edit(call.request, "timestamp", lambda timestamp: first if min(first, timestamp) >= 0 else timestamp)
+
+
 @fault("validate its position", "offset_for_leader_epoch", "A Java consumer that validates its position assumes a truncation and reads everything again.")
 def ends_every_leader_epoch_at_zero(call: Call) -> None:
     put(call.response, "end_offset", 0)

@@ -49,6 +49,11 @@ def drops_the_metadata_of_commits(call: Call) -> None:
     put(call.request, "committed_metadata", "")
 
 
+@fault("commit keeps its metadata", "offset_commit", "Kafka Streams restores the stream time of another partition.")
+def stores_the_first_metadata_for_all_partitions(call: Call) -> None:
+    put(call.request, "committed_metadata", partitions(call.request["topics"])[0][1]["committed_metadata"])
+
+
 @fault("group without commits", "offset_fetch", "A new group ignores auto.offset.reset.")
 def reports_zero_without_a_commit(call: Call) -> None:
     edit(call.response, "committed_offset", lambda offset: max(offset, 0))

@@ -90,6 +90,12 @@ def discards_records_with_acks_0(call: Call) -> None:
         answer_produce(call)
 
 
+@fault("acks=0 is stored", "produce", "A producer with acks=0 loses records when it writes to several partitions.")
+def stores_one_partition_with_acks_0(call: Call) -> None:
+    if call.request["acks"] == 0:
+        edit(call.request, "partition_data", lambda entries: entries[:1])
+
+
 @fault("request serves many partitions", "produce", "Records land in another key's partition.")
 def swaps_partitions_of_a_request(call: Call) -> None:
     for topic in call.request["topic_data"]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from braid_compat.checks.context import Context
-from braid_compat.checks.offsets import NO_OFFSET, commit, expect_committed, fetch_committed, new_group_id
+from braid_compat.checks.offsets import NO_OFFSET, commit, commit_body, expect_accepted, expect_committed, fetch_committed, new_group_id
 from braid_compat.checks.partitions import some_records, write
 from braid_compat.checks.scenario import Feature
 from braid_compat.checks.topics import create_partitions, describe_topic
@@ -27,7 +27,7 @@ def overwriting(context: Context) -> None:
 
 @COMMITS.scenario("a commit keeps its metadata and leader epoch", "Kafka Streams and other applications lose the state that they store with an offset.")
 def metadata(context: Context) -> None:
-    group, (partition,) = new_group_id(context), create_partitions(context, 1)
+    group, (partition, neighbor) = new_group_id(context), create_partitions(context, 2)
     epoch = describe_topic(context, partition[0])["partitions"][0].get("leader_epoch", -1)
     longest = min(4000, int(context.cluster.facts.get("offset.metadata.max.bytes") or 4000))
     for _ in context.every_version("offset_commit", "offset_fetch"):
@@ -37,6 +37,12 @@ def metadata(context: Context) -> None:
             context.expect("committed_offset and metadata", (fetched["committed_offset"], fetched["metadata"] or ""), (7, text or ""))
             stored_epoch = fetched.get("committed_leader_epoch", -1)
             context.require(stored_epoch in (epoch, -1), "committed_leader_epoch", stored_epoch, f"{epoch}, or none")
+        texts = {partition: "first", neighbor: "second"}
+        body = commit_body(group, dict.fromkeys(texts, 8))
+        for entry, own in zip(body["topics"][0]["partitions"], texts.values()):
+            entry["committed_metadata"] = own
+        expect_accepted(context, context.call("offset_commit", **body), texts)
+        context.expect("metadata by partition", {key: each["metadata"] for key, each in fetch_committed(context, group, texts).items()}, texts)
 
 
 @COMMITS.scenario("a group without commits has no offsets", "auto.offset.reset never takes effect for a new group.")

@@ -200,7 +200,7 @@ def sessions(context: Context) -> None:
 
 @CONSUMING.scenario("offsets are found by timestamp", "offsetsForTimes and resets to a point in time give wrong positions.")
 def by_timestamp(context: Context) -> None:
-    partition, base = (create_topic(context), 0), now_ms() - 100_000
+    (partition, neighbor), base = create_partitions(context, 2), now_ms() - 100_000
     written: list[Record] = []
 
     def append(codec: str) -> list[int]:
@@ -217,8 +217,12 @@ def by_timestamp(context: Context) -> None:
 
     expect_found(base)
     times = append("none") + append("none")
+    write(context, neighbor, [Record(None, b"", timestamp=at) for at in (base, base + 1, times[-1])])
+    expect_end(context, neighbor, 3)
     for _ in context.every_version("list_offsets"):
         expect_found(0, times[0], times[0] + 1, times[2], times[4], times[4] + 1, times[-1], times[-1] + 1)
+        both = list_offsets(context, {partition: times[4], neighbor: base + 1})
+        context.expect("offsets of two partitions with different times", [both[each]["offset"] for each in (partition, neighbor)], [4, 1])
     for codec in usable_codecs(context):
         expect_found(*append(codec))
     if context.client.version_of("list_offsets") < MAX_TIMESTAMP_VERSION:

@@ -75,13 +75,14 @@ def acknowledged_offsets(context: Context) -> None:
 
 @PRODUCING.scenario("acks=0 is stored and has no response", "A producer with acks=0 loses its records or its connection.")
 def without_acknowledgement(context: Context) -> None:
-    partition = create_topic(context), 0
-    written = write(context, partition, some_records(1))
+    partitions = [*create_partitions(context, 2), (create_topic(context), 0)]
+    written = write_each(context, {each: some_records(1) for each in partitions})
     for _ in context.every_version("produce"):
-        for records in (some_records(1), some_records(3)):
-            context.post("produce", **produce_body(context, {partition: encode_batch(records)}, acks=0))
-            written += at_offsets(records, len(written))
-    expect_log(context, partition, written)  # on the same connection, where a response to the above would be out of place
+        for new in ({partitions[0]: some_records(1)}, {each: some_records(3) for each in partitions}):
+            context.post("produce", **produce_body(context, {each: encode_batch(records) for each, records in new.items()}, acks=0))
+            for each, records in new.items():
+                written[each] += at_offsets(records, len(written[each]))
+    expect_logs(context, written)  # on the same connection, where a response to the above would be out of place
 
 
 @PRODUCING.scenario("pipelined requests are stored in their order", "Records are reordered when a producer has several requests in flight.")

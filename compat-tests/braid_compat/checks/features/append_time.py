@@ -6,7 +6,7 @@ import dataclasses
 
 from braid_compat.checks.context import Context
 from braid_compat.checks.core.samples import DAY_MS, usable_codecs, with_headers
-from braid_compat.checks.features.cleaning import probe_settings
+from braid_compat.checks.features.cleaning import create_offered_topic, probe_settings
 from braid_compat.checks.partitions import at_offsets, expect_log, produce, produce_body, some_records
 from braid_compat.checks.scenario import Feature
 from braid_compat.checks.topics import create_topic
@@ -26,7 +26,7 @@ APPEND_TIME = Feature("LogAppendTime", FEATURES, ("create_topics",), probe)
 
 @APPEND_TIME.scenario("LogAppendTime replaces the producer's timestamps", "Producers or consumers get other timestamps than the topic's setting asks for.")
 def append_time(context: Context) -> None:
-    partition, ordinary = (create_topic(context, configs=CONFIGS), 0), (create_topic(context), 0)
+    partition, ordinary = (create_offered_topic(context, CONFIGS), 0), (create_topic(context), 0)
 
     def check(codec: str) -> None:
         records = [dataclasses.replace(each, timestamp=now_ms() - 2 * DAY_MS + number) for number, each in enumerate(with_headers()[:3])]

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 
 from braid_compat.checks.context import Context, Failure
 from braid_compat.checks.features.offers import offered
-from braid_compat.checks.topics import new_topic, require_deletion
+from braid_compat.checks.topics import await_topic, create_topic, new_topic, require_deletion
 from braid_compat.client.routing import polls
 
 SEGMENT_MS, ROLL_SECONDS = 200, 0.3  # a write after this pause closes the segment
@@ -19,6 +19,15 @@ def probe_settings(context: Context, settings: Mapping[str, object]) -> None:
     require_deletion(context, "topics")
     topic = new_topic(context, context.name("topic"), configs=settings)
     offered(context, context.call("create_topics", topics=[topic], timeout_ms=context.timeout_ms), "INVALID_CONFIG")
+
+
+def create_offered_topic(context: Context, settings: Mapping[str, object]) -> str:
+    """With settings that probe_settings() has not seen declined. It is no set-up step: where ordinary topics can be created, a failure is the feature's."""
+    create_topic(context)
+    name = context.name("topic")
+    context.ok("create_topics", topics=[new_topic(context, name, configs=settings)], timeout_ms=context.timeout_ms)
+    await_topic(context, name, 1)
+    return name
 
 
 def seconds_to_wait(context: Context, interval_key: str) -> float:

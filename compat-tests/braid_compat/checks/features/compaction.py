@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from braid_compat.checks.context import Context, NotSupported
-from braid_compat.checks.features.cleaning import ROLL_SECONDS, SEGMENT_MS, await_removal, probe_settings, seconds_to_wait
+from braid_compat.checks.features.cleaning import ROLL_SECONDS, SEGMENT_MS, await_removal, create_offered_topic, probe_settings, seconds_to_wait
 from braid_compat.checks.features.settings import change_settings, expect_settings
 from braid_compat.checks.partitions import Partition, expect_log, expect_records, list_offset, read, some_records, write
 from braid_compat.checks.scenario import Feature
@@ -73,7 +73,7 @@ def expect_removal(context: Context, seconds: float) -> None:
 
 @COMPACTION.scenario("compaction keeps the latest value of each key and removes the others", "A changelog loses values or tombstones, or grows for ever.")
 def latest_values(context: Context) -> None:
-    partitions = [(create_topic(context, configs={"cleanup.policy": policy}), 0) for policy in ("compact", "compact,delete")]
+    partitions = [(create_offered_topic(context, COMPACT), 0), (create_topic(context, configs={"cleanup.policy": "compact,delete"}), 0)]
     for partition, written in write_rounds(context, partitions, 0).items():
         count_outdated(context, partition, written)
     if seconds := seconds_to_wait(context, "log.cleaner.backoff.ms"):
