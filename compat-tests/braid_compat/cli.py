@@ -32,6 +32,8 @@ EXIT_FAILURE, EXIT_USAGE, EXIT_DIFFERENCES = 1, 2, 10
 SIGNALS = [getattr(signal, name) for name in ("SIGINT", "SIGTERM", "SIGHUP") if hasattr(signal, name)]
 PATTERN_WARNING = ("warning: consumers that subscribe to a pattern, and mirrors, will receive the test topics if it matches their names; "
                    "--prefix TEXT starts the names with text that your patterns exclude")
+STRICT_NOTE = ("note: --only has matched strict scenarios, which send requests that no client library would; "
+               "add --level features to choose from the core and the features instead")
 
 
 class BadUsage(Exception):
@@ -83,7 +85,9 @@ def exit_code(run: Run) -> int:
 def known_differences(path: pathlib.Path | None) -> ExpectedDifferences:
     try:
         return ExpectedDifferences(path)
-    except (OSError, ValueError) as error:
+    except OSError as error:
+        raise BadUsage(f"--known-differences: cannot read {path}: {error.strerror}") from None
+    except ValueError as error:
         raise BadUsage(f"--known-differences: {error}") from None
 
 
@@ -149,6 +153,8 @@ def run_scenarios(options: argparse.Namespace, interrupts: Interrupts, stack: co
     if not cluster.is_temporary:
         interrupts.prefix = cluster.prefix
         say(PATTERN_WARNING)
+    if options.only and not (options.level or options.known_differences or options.fail_on_strict) and any(each.level == STRICT for each in chosen):
+        say(STRICT_NOTE)
     finished = iter(range(1, len(chosen) + 1))
 
     def show_progress(result: Result) -> None:

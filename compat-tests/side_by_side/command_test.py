@@ -116,6 +116,7 @@ class TemporaryBroker(CommandCase):
         for table in ([], ["--known-differences", os.devnull]):
             self.assertEqual(self.compat(*only(DIFFERING), *table, "-o", "json", expected=10)[DIFFERING]["verdict"], "differs")
             self.assertEqual(json.loads(self.done.stdout), self.saved)
+            self.assertEqual("add --level features" in self.done.stderr, not table)
 
     def test_strict_differences_are_information_unless_they_are_to_fail(self):
         self.compat("--level=strict", *only(DIFFERING))
