@@ -12,7 +12,6 @@ from braid_compat.protocol.schemas import API_KEYS, api_named
 from braid_compat.results import CORE
 
 METADATA = Feature("metadata", CORE)
-GREETING: Fields = SOFTWARE
 # No producer or classic consumer works without these.
 REQUIRED_APIS = """api_versions fetch find_coordinator heartbeat init_producer_id join_group leave_group list_offsets metadata offset_commit offset_fetch
                    produce sync_group""".split()
@@ -49,7 +48,7 @@ def expect_topic(context: Context, described: Fields, partition_count: int) -> N
 def versions(context: Context) -> None:
     for node in context.cluster.brokers:
         cluster_id = context.ok("metadata", topics=[]).get("cluster_id")  # a client that knows it says whom it expects
-        greeting = {**GREETING, "cluster_id": cluster_id, "node_id": node if cluster_id else -1}
+        greeting = {**SOFTWARE, "cluster_id": cluster_id, "node_id": node if cluster_id else -1}
         lists = [{each["api_key"]: (each["min_version"], each["max_version"]) for each in context.ok("api_versions", node=node, **greeting)["api_keys"]}
                  for _ in context.every_version("api_versions")]
         context.expect("APIs that are missing", [api for api in REQUIRED_APIS if not all(API_KEYS[api] in each for each in lists)], [])
@@ -64,8 +63,8 @@ def newer_client(context: Context) -> None:
         context.leave_out("the broker has the newest version of ApiVersions")
         return
     with context.in_versions({"api_versions": newest + 1}):
-        context.expect_error(context.ask("api_versions", **GREETING), "UNSUPPORTED_VERSION")
-    context.ok("api_versions", **GREETING)
+        context.expect_error(context.ask("api_versions", **SOFTWARE), "UNSUPPORTED_VERSION")
+    context.ok("api_versions", **SOFTWARE)
 
 
 @METADATA.scenario("all brokers describe the same cluster", "Clients connect to wrong addresses, or cannot find the controller.")

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from braid_compat.checks.context import Context, NotSupported
+from braid_compat.checks.core.samples import DAY_MS
 from braid_compat.checks.features.cleaning import ROLL_SECONDS, SEGMENT_MS, await_removal, create_offered_topic, probe_settings, seconds_to_wait
 from braid_compat.checks.features.settings import change_settings, expect_settings
 from braid_compat.checks.partitions import Partition, expect_log, expect_records, list_offset, read, some_records, write
@@ -15,7 +16,6 @@ from braid_compat.protocol.records import Record
 from braid_compat.results import FEATURES
 
 COMPACT = {"cleanup.policy": "compact"}
-DAY_MS = 86_400_000
 EAGER = {**COMPACT, "segment.ms": SEGMENT_MS, "min.cleanable.dirty.ratio": 0.01, "min.compaction.lag.ms": 0, "delete.retention.ms": DAY_MS}
 ROUNDS = 4
 
