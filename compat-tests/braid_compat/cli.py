@@ -140,7 +140,7 @@ def compare(options: argparse.Namespace) -> int:
 
 def clean_up(options: argparse.Namespace, stack: contextlib.ExitStack) -> int:
     problem = leftovers(connect(options, stack), options.clean_up)
-    say(problem or f"nothing is left of {options.clean_up}")
+    say(problem or f"nothing is left whose name begins with {options.clean_up}")
     return EXIT_FAILURE if problem else 0
 
 
