@@ -44,6 +44,8 @@ class Case(unittest.TestCase):
             print(f"{self.id()}: {results['seconds']} s, {results['summary']}", flush=True)
             expected = {name: PASSES for name, feature in all_features().items() if feature.level == FEATURES} | dict.fromkeys(absent, UNSUPPORTED)
             self.assertEqual((results["verdicts"]["core"], results["verdicts"]["features"]), (PASSES, expected), done.stdout)
+            unobserved = [each["left_out"] for each in results["scenarios"] if each["feature"] in ("compaction", "retention") and each["left_out"]]
+            self.assertEqual(unobserved, [])
             self.assertEqual(resources(cluster), set())
 
 
