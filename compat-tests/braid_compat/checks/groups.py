@@ -58,8 +58,9 @@ class Group:
         return self.members[-1]
 
     def assign(self, joined: Fields) -> list[Fields]:
-        """No two assignments are equal. Each repeats the member's metadata, so it is large if that is."""
-        indexes, members = sorted(self.context.client.topic(self.topic).leaders), joined["members"]
+        """No two assignments are equal. Each repeats the member's metadata, so it is large if that is.
+        They do not depend on the order of the members, because a broker may let a restarted static leader assign again and keep the earlier result."""
+        indexes, members = sorted(self.context.client.topic(self.topic).leaders), sorted(joined["members"], key=_identity)
         shares = [assignment(self.topic, indexes[at::len(members)], b"%d:" % joined["generation_id"] + each["metadata"]) for at, each in enumerate(members)]
         self._planned, self.plan, self.assignments = self.context.last, joined, {_identity(each): share for each, share in zip(members, shares)}
         return [{"member_id": each["member_id"], "assignment": share} for each, share in zip(members, shares)]
