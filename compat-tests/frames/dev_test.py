@@ -110,7 +110,7 @@ class Development(unittest.TestCase):
         return (folder / "calls").read_text()
 
     def test_dev_builds_nothing_for_the_help_of_a_script(self):
-        for command in ("cluster", "bench site", "volume", "compare", "compare --publish", "compare --volume cloud", "compat", "failures"):
+        for command in ("cluster", "bench site", "volume", "compare", "compare --publish", "compare --volume cloud", "compat", "conformance", "failures"):
             self.assertEqual(self.cmake_calls_of_dev(f"{command} --help"), "", command)
 
     def test_dev_enables_the_tests_before_it_builds_one_of_their_targets(self):
