@@ -19,7 +19,7 @@ from braid_compat.protocol.errors import NOT_AUTHORIZED, REFUSED_BY_SETTING, cod
 from braid_compat.protocol.schemas import API_KEYS
 
 DELETE_RIGHT = 1 << 6
-SOFTWARE = {"client_software_name": "braid-compat", "client_software_version": "1"}
+SOFTWARE: Fields = {"client_software_name": "braid-compat", "client_software_version": "1"}
 
 
 class BadListener(Unanswered):
