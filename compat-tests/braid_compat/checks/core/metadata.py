@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from braid_compat.checks.context import Context
+from braid_compat.checks.context import Context, errors_in
 from braid_compat.checks.partitions import expect_log, some_records, write
 from braid_compat.checks.scenario import Feature
 from braid_compat.checks.topics import create_topic, create_whole_topic, describe_topic
@@ -63,7 +63,8 @@ def newer_client(context: Context) -> None:
         context.leave_out("the broker has the newest version of ApiVersions")
         return
     with context.in_versions({"api_versions": newest + 1}):
-        context.expect_error(context.ask("api_versions", **SOFTWARE), "UNSUPPORTED_VERSION")
+        errors = errors_in(context.ask("api_versions", **SOFTWARE))
+    context.require(errors in (["UNSUPPORTED_VERSION"], []), "errors", errors, "UNSUPPORTED_VERSION, or none if the broker serves the version")
     context.ok("api_versions", **SOFTWARE)
 
 
