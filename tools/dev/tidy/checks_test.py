@@ -203,7 +203,8 @@ class LintOfChanges(PlantedTree):
         subprocess.run("git init -q && git add . && git -c user.name=test -c user.email=test@example.org commit -qm first", shell=True, cwd=root, check=True)
         self.assertIsNone(lint.changed_since(root, "0123456789ab"))
         for name, text, expected in (("c.cc", "", set()), ("c.cc", "//", {"c.cc"}), ("new.cc", "", {"new.cc"}), ("b.h", "//", {"b.cc"}),
-                                     ("inline.h", "//", {"a.cc"}), (".clang-tidy", "#", None), ("x/tidy/linters.py", "#", set()),
+                                     ("inline.h", "//", {"a.cc"}), (".clang-tidy", "Checks: a", None), (".clang-tidy", "#", set()),
+                                     ("x/tidy/linters.py", "#", set()),
                                      ("x/tidy/linters.py", '{"clang-tidy": "99"}', None), ("x/tidy/exempt.txt", "", {"c.cc"})):
             subprocess.run("git checkout -q . && git clean -qf", shell=True, cwd=root, check=True)
             (root / name).write_text(text)

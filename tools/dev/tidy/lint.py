@@ -100,10 +100,11 @@ def changed_since(root: pathlib.Path, commit: str) -> set[pathlib.Path] | None:
     listings = [subprocess.run(["git", *words], cwd=root, capture_output=True, text=True, check=False)
                 for words in (["diff", "--name-only", "-z", commit, "--"], ["ls-files", "-z", "--others", "--exclude-standard"],
                               ["diff", "--name-only", '-G"clang-tidy": ', commit, "--", "*/tidy/linters.py"],
-                              ["diff", "--unified=0", commit, "--", "*/tidy/exempt.txt"])]
+                              ["diff", "--unified=0", commit, "--", "*/tidy/exempt.txt"],
+                              ["diff", "--name-only", "-G^[^#]", commit, "--", ".clang-tidy"])]  # a comment changes no check
     names = {name for listing in listings[:2] for name in listing.stdout.split("\0") if name}
     names.update(re.findall(r"^-([^-#].*)$", listings[3].stdout, re.MULTILINE))
-    if any(listing.returncode for listing in listings) or ".clang-tidy" in names or listings[2].stdout:
+    if any(listing.returncode for listing in listings) or ".clang-tidy" in listings[1].stdout.split("\0") or listings[2].stdout or listings[4].stdout:
         return None
     return {root / name for name in names}
 
