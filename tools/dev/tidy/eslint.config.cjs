@@ -1,6 +1,6 @@
 // linters.py installs the packages into the build folder.
-const js = require("../../build/tools/node/node_modules/@eslint/js");
-const globals = require("../../build/tools/node/node_modules/globals");
+const js = require("../../../build/tools/node/node_modules/@eslint/js");
+const globals = require("../../../build/tools/node/node_modules/globals");
 
 module.exports = [
   js.configs.recommended,
