@@ -94,7 +94,7 @@ TEST_F(StandaloneCommitsTest, AuditOtherClientsOfAConsumersGroup) {
   connect("tool");
   EXPECT_EQ(commit(0, 200), 1);
   for (std::string* const part : {&client_.principal, &client_.token_id, &client_.host}) {
-    *part += "x";
+    *part += 'x';
     connect();
     EXPECT_EQ(commit(0, 300), 1);
     part->pop_back();
