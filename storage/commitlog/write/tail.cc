@@ -27,7 +27,8 @@ Result<void> Tail::make_room(std::int64_t bytes, LogPosition written) {
   if (current_ != nullptr && end_.value + bytes <= current_->capacity_end().value && geometry_.fits(end_, bytes))
     return protocol::ok();
   // Where a file ends, the rest of the slab is left, and the filler's header may need a slab of its own.
-  const std::int64_t needed = round_up(bytes, options_.slab_bytes) + options_.slab_bytes;
+  const bool ends_file = !geometry_.fits(geometry_.entry_after(end_), bytes);
+  const std::int64_t needed = round_up(bytes, options_.slab_bytes) + (ends_file ? options_.slab_bytes : 0);
   while (spare_bytes() < needed) {
     TRY(std::unique_ptr<Slab> slab, take_slab(written));
     spare_.push_back(std::move(slab));
