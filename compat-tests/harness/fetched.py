@@ -8,6 +8,8 @@ import shutil
 import subprocess
 import sys
 
+from harness import compile_jobs
+
 HERE = pathlib.Path(__file__).resolve().parents[1] / "clients"  # the drivers' sources
 WORK = pathlib.Path(os.environ.get("BRAID_CLIENTS_WORK", HERE.parents[1] / "build/release/clients"))
 FETCH_SECONDS = 300  # on a slow line
@@ -44,7 +46,7 @@ def run(command, seconds=FETCH_SECONDS, environment=None, **options):
     command = [str(word) for word in command]
     try:
         ended = subprocess.run(command, capture_output=True, text=True, stdin=subprocess.DEVNULL, timeout=seconds, check=False,
-                               env={**os.environ, **(environment or {})}, **options)
+                               env={**os.environ, **compile_jobs.environment(), **(environment or {})}, **options)
     except subprocess.TimeoutExpired:
         raise NotRun(f"{command[0]} took more than {seconds} s") from None
     if ended.returncode != 0:
@@ -53,7 +55,8 @@ def run(command, seconds=FETCH_SECONDS, environment=None, **options):
 
 def build(command, **options):
     """What is ours must build: else the test fails."""
-    subprocess.run([str(word) for word in command], stdin=subprocess.DEVNULL, timeout=FETCH_SECONDS, check=True, **options)
+    subprocess.run([str(word) for word in command], stdin=subprocess.DEVNULL, timeout=FETCH_SECONDS, check=True,
+                   env={**os.environ, **compile_jobs.environment()}, **options)
 
 
 def conda_prefix(package: str) -> pathlib.Path:

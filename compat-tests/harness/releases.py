@@ -6,6 +6,8 @@ import pathlib
 import subprocess
 import tempfile
 
+from harness.compile_jobs import compile_jobs
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "braid/releases"
 
@@ -28,5 +30,5 @@ def build_release(commit: str, program: pathlib.Path) -> None:
     with tempfile.TemporaryDirectory(dir=program.parent) as source:
         subprocess.run(["tar", "-x", "-C", source], input=archive.stdout, check=True)
         subprocess.run(["cmake", "--preset", "debug", "-DCMAKE_CXX_FLAGS_DEBUG=-O0", "-DBRAID_TESTS=OFF", "-DBRAID_WERROR=OFF"], cwd=source, check=True)
-        subprocess.run(["cmake", "--build", "build/debug", "--target", "braid", "--parallel", str(os.cpu_count() or 1)], cwd=source, check=True)
+        subprocess.run(["cmake", "--build", "build/debug", "--target", "braid", "--parallel", str(compile_jobs())], cwd=source, check=True)
         pathlib.Path(source, "build/debug/braid").rename(program)

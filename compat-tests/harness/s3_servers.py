@@ -6,7 +6,7 @@ import re
 import socket
 import subprocess
 
-from harness import fetched
+from harness import compile_jobs, fetched
 from harness.server_process import HOST, TIMEOUT_SECONDS, ServerProcess, reserve_port
 
 BUCKET = "braid"
@@ -28,7 +28,8 @@ def versitygw_program() -> pathlib.Path:
                 raise fetched.NotRun(f"versitygw needs Go {VERSITYGW_GO[0]}.{VERSITYGW_GO[1]}, but this is {version}")
             fetched.run(["go", "mod", "download"], environment=local, cwd=source)
             subprocess.run(["go", "build", "-gcflags=github.com/...=-N -l -dwarf=false", "-ldflags=-s -w", "-o", place / "versitygw", "."], cwd=source,
-                           env={**os.environ, **local, "GOGC": "400"}, stdin=subprocess.DEVNULL, timeout=fetched.COMPILE_SECONDS, check=True)
+                           env={**os.environ, **compile_jobs.environment(), **local, "GOGC": "400"}, stdin=subprocess.DEVNULL,
+                           timeout=fetched.COMPILE_SECONDS, check=True)
     return pathlib.Path(place, "versitygw")
 
 

@@ -6,6 +6,7 @@ import subprocess
 import sys
 
 from harness import fetched
+from harness.compile_jobs import compile_jobs
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = ROOT / "build/later_boost"
@@ -20,7 +21,7 @@ def build(headers: pathlib.Path) -> None:
                                  "-DCMAKE_IGNORE_PATH=/usr/share/javascript/chart.js"], cwd=ROOT, stderr=subprocess.PIPE, text=True, check=False)
     assert configured.returncode == 0, configured.stderr
     assert "Chart.js 3 was not found" in configured.stderr, "CMake found another Chart.js, or gave no warning"
-    subprocess.run(["cmake", "--build", BUILD, "--parallel", str(len(os.sched_getaffinity(0))), "--", "-k", "0"], check=True)
+    subprocess.run(["cmake", "--build", BUILD, "--parallel", str(compile_jobs()), "--", "-k", "0"], check=True)
     dependencies = subprocess.run(["ninja", "-C", BUILD, "-t", "deps"], stdout=subprocess.PIPE, text=True, check=True).stdout
     assert f"{headers}/boost/asio/" in dependencies and "/usr/include/boost/" not in dependencies, "the build used the system's Boost"
 

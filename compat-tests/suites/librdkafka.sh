@@ -7,6 +7,6 @@ npm pack --silent @confluentinc/kafka-javascript@1.10.1
 tar xzf ./*.tgz
 cd package/deps/librdkafka
 bash ./configure
-make -j"$(nproc)" libs
-make -j"$(nproc)" -C tests build
+make -j"$BRAID_BUILD_JOBS" libs
+make -j"$BRAID_BUILD_JOBS" -C tests build
 make -C tests/java  # against the Kafka in $KAFKA_JARS

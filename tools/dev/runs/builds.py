@@ -7,10 +7,10 @@ import subprocess
 import sys
 import time
 
+from harness.compile_jobs import compile_jobs
 from outcomes import Outcome, say
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-CORES = len(os.sched_getaffinity(0))
 HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864"}  # they make the compiler faster
 SEED_SCRIPTS = ("codec_conformance/seeds", "security/store_seeds", "frames/telemetry_seeds")
 
@@ -25,7 +25,7 @@ def configure_command(preset: str) -> list[str]:
 
 
 def make_command(preset: str, *targets: str) -> list[str]:
-    return ["cmake", "--build", f"build/{preset}", "-j", str(CORES), *(["--target", *targets] if targets else [])]
+    return ["cmake", "--build", f"build/{preset}", "-j", str(compile_jobs()), *(["--target", *targets] if targets else [])]
 
 
 def commands_of(preset: str) -> list[list[str]]:

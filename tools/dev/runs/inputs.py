@@ -18,6 +18,7 @@ TEST = re.compile(r"_(test|fuzz)\.\w+$")
 TEST_SUPPORT = re.compile(r"/(testing|mutants|fixtures)/|^docs/(internals/formats/|reference/topic_kinds)")  # with the pages that unit tests read
 READS_EVERYTHING = ("dev", "tools/dev/tidy", "compat-tests/installation", "tools/dev/runs")
 PYTHON_PATH = ("compat-tests", "tools/dev")
+JOB_COUNTS = ("BRAID_TEST_JOBS", "BRAID_BUILD_JOBS")  # no result depends on these variables
 RESULTS_FILE = "tools/dev/runs/results.tsv"  # a run writes it
 
 
@@ -100,6 +101,6 @@ class Inputs:
         return all(file.exists() and file.stat().st_ctime_ns <= self.taken_ns for file in map(self.root.joinpath, self.of(job)))
 
     def digest(self, job: Job) -> str:
-        variables = {name: value for name, value in os.environ.items() if name.startswith(("BRAID_", "GTEST_")) and name != "BRAID_TEST_JOBS"}
+        variables = {name: value for name, value in os.environ.items() if name.startswith(("BRAID_", "GTEST_")) and name not in JOB_COUNTS}
         contents = [(path, self.digests[path]) for path in sorted(self.of(job))]
         return hashlib.sha256(repr((list(job.command), sorted({**variables, **job.environment}.items()), contents)).encode()).hexdigest()

@@ -27,6 +27,7 @@ class Job:
     script: pathlib.Path | None = None  # the test itself, if the command only launches it
     after: Sequence[str] = ()  # jobs that must end first, if they are in the run
     alone: bool = False  # it builds, measures time or uses fixed ports
+    compiles: bool = False  # it needs the memory of a compiler
     repeats: bool = False  # an earlier pass does not replace it, for example because every run has new seeds
 
 

@@ -3,7 +3,7 @@
 import sys
 
 import results_file
-from builds import CORES, ROOT
+from builds import ROOT
 from jobs import Job
 from tidy.source_tree import files
 
@@ -26,11 +26,11 @@ def last_clean_commit(results: str) -> str | None:
 
 def clang_on_changes() -> Job:
     commit = last_clean_commit(results_file.PATH.read_text())
-    return Job("lint.clang", [*CLANG_LINT, "--jobs", str(CORES), "--quick", *(["--since", commit] if commit else [])], expected_seconds=300)
+    return Job("lint.clang", [*CLANG_LINT, "--quick", *(["--since", commit] if commit else [])], expected_seconds=300)
 
 
 def clang_on_all() -> list[Job]:
     """Many jobs, so that a rotation can stop between them."""
     paths = [str(path) for path in files(ROOT, ".h", ".cc")]
-    return [Job(f"clang-tidy ({index + 1} of {DEEP_JOBS})", [*CLANG_LINT, "--jobs", "1", *paths[index::DEEP_JOBS]], expected_seconds=400)
+    return [Job(f"clang-tidy ({index + 1} of {DEEP_JOBS})", [*CLANG_LINT, "--jobs", "1", *paths[index::DEEP_JOBS]], expected_seconds=400, compiles=True)
             for index in range(DEEP_JOBS)]

@@ -10,11 +10,14 @@ import subprocess
 import time
 from collections.abc import Callable, Sequence
 
-from builds import CORES, ROOT
+from builds import ROOT
+from harness.compile_jobs import compile_jobs
 from jobs import Job, outcomes_of
 from outcomes import Outcome, say, total
 
 LOGS = ROOT / "build/logs"
+CORES = len(os.sched_getaffinity(0))
+COMPILERS_MAX = compile_jobs()
 JOBS_MIN = CORES + 1
 JOBS_MAX = int(os.environ.get("BRAID_TEST_JOBS") or 4 * CORES)  # bounds the slowdown when all waiting jobs wake up together
 IDLE_CORES_MIN = 0.25
@@ -29,7 +32,8 @@ def next_job(waiting: Sequence[Job], running: Sequence[Job], has_idle_time: bool
     if any(job.alone for job in running) or len(running) >= JOBS_MAX or (len(running) >= JOBS_MIN and not has_idle_time):
         return None
     unfinished = {job.name for job in (*waiting, *running)}
-    first = next((job for job in waiting if unfinished.isdisjoint(job.after)), None)
+    may_compile = sum(job.compiles for job in running) < COMPILERS_MAX
+    first = next((job for job in waiting if unfinished.isdisjoint(job.after) and (may_compile or not job.compiles)), None)
     assert first or running or not waiting, f"these jobs wait for each other: {unfinished}"
     return None if first and first.alone and running else first
 

@@ -72,6 +72,12 @@ class Pool(InATemporaryTree):
                 ([later, new], [old], True, new), ([later, old], [], True, old), ([later], [], False, later)):
             self.assertEqual(pool.next_job(waiting, running, is_idle), expected, (waiting, running, is_idle))
 
+    def test_no_more_compilers_run_than_fit_into_memory(self):
+        first, second, other = shell("first", compiles=True), shell("second", compiles=True), shell("other")
+        for compilers_max, expected in ((1, other), (2, second)):
+            with mock.patch.object(pool, "COMPILERS_MAX", compilers_max):
+                self.assertEqual(pool.next_job([second, other], [first], True), expected)
+
 
 class Passes(InATemporaryTree):
     def check_changes(self, job, relevant, irrelevant):

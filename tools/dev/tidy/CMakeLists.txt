@@ -9,4 +9,5 @@ braid_script_test(tidy.test_names NEEDS all COMMAND ${Python3_EXECUTABLE} ${CMAK
 braid_script_test(tidy.warnings NEEDS all COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/compiler_warnings.py ${PROJECT_BINARY_DIR})
 braid_script_test(tidy.tests_reuse_the_build COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/build_reuse.py ${PROJECT_SOURCE_DIR})
 braid_script_test(tidy.the_checks_find_what_is_planted
-  COMMAND ${Python3_EXECUTABLE} -m unittest discover -s ${CMAKE_CURRENT_SOURCE_DIR} -p *_test.py)
+  COMMAND ${CMAKE_COMMAND} -E env PYTHONPATH=${PROJECT_SOURCE_DIR}/compat-tests
+    ${Python3_EXECUTABLE} -m unittest discover -s ${CMAKE_CURRENT_SOURCE_DIR} -p *_test.py)

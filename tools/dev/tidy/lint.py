@@ -21,6 +21,7 @@ import sys
 import time
 from collections.abc import Callable, Iterable
 
+from harness.compile_jobs import compile_jobs
 from layers import INCLUDE
 from linters import exempt_files, python_tool
 from source_tree import files
@@ -153,7 +154,7 @@ def main():
     options = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     options.add_argument("--build", type=pathlib.Path, required=True)
     options.add_argument("--clang-tidy", help="default: the one from PyPI. Version 22 or later: earlier ones take three times as long")
-    options.add_argument("--jobs", type=int, default=2)
+    options.add_argument("--jobs", type=int, default=compile_jobs(), help="default: what `./dev jobs` prints")
     options.add_argument("--quick", action="store_true", help="check the sources in the build's units, with a shallower static analysis")
     options.add_argument("--since", metavar="COMMIT", help="clang-tidy checks only the files that differ from this commit")
     options.add_argument("file", nargs="*", help="these alone (default: all)")
