@@ -2,6 +2,8 @@ FROM debian:bookworm-slim AS build
 WORKDIR /src
 COPY . .
 ARG BRAID_REVISION
+# By default, ./dev starts as many compilers as the available memory allows.
+ARG BRAID_BUILD_JOBS
 RUN ./dev package
 
 FROM debian:bookworm-slim

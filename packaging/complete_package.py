@@ -86,10 +86,7 @@ def use_glibc_fallbacks(library: pathlib.Path, fallbacks: pathlib.Path) -> bool:
     newer = {name: version for name, version in glibc_versions.imported_symbols(library).items() if version > GLIBC_OLDEST}
     if not newer or not newer.keys() <= FALLBACK_SYMBOLS:
         return False
-    for name in newer:
-        output("patchelf", "--clear-symbol-version", name, library)
-    for version in set(newer.values()):
-        glibc_versions.remove_requirement(library, version)
+    glibc_versions.remove_versions(library, newer)
     output("patchelf", "--add-needed", fallbacks.name, library)
     return True
 

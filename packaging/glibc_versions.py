@@ -1,4 +1,4 @@
-"""Reads and removes the glibc versions that a 64-bit little-endian ELF file requires."""
+"""Reads and removes the versions of glibc or libstdc++ that a 64-bit little-endian ELF file requires."""
 
 import pathlib
 import re
@@ -16,12 +16,20 @@ def readelf(option: str, file: pathlib.Path) -> str:
     return subprocess.run(["env", "LC_ALL=C", "readelf", "--wide", option, file], check=True, stdout=subprocess.PIPE, text=True).stdout
 
 
-def imported_symbols(file: pathlib.Path) -> dict[str, Version]:
-    """The symbols that the file takes from glibc, each with the version that introduced it."""
-    return {name: tuple(map(int, version.split("."))) for name, version in re.findall(r" UND (\w+)@GLIBC_([\d.]+)", readelf("--dyn-syms", file))}
+def imported_symbols(file: pathlib.Path, family: str = "GLIBC") -> dict[str, Version]:
+    """The symbols that the file takes from glibc, or with "GLIBCXX" from libstdc++, each with the version that introduced it."""
+    return {name: tuple(map(int, version.split("."))) for name, version in re.findall(rf" UND (\w+)@{family}_([\d.]+)", readelf("--dyn-syms", file))}
 
 
-def remove_requirement(file: pathlib.Path, version: Version) -> None:
+def remove_versions(file: pathlib.Path, symbols: dict[str, Version], family: str = "GLIBC") -> None:
+    """Makes the file accept any version of these symbols, which must be all that it imports of their versions."""
+    for name in symbols:
+        subprocess.run(["patchelf", "--clear-symbol-version", name, file], check=True)
+    for version in set(symbols.values()):
+        remove_requirement(file, f"{family}_{'.'.join(map(str, version))}")
+
+
+def remove_requirement(file: pathlib.Path, version: str) -> None:
     """Unlinks a version from the list that the loader checks, which patchelf cannot do. No symbol may still refer to it."""
     section = readelf("--version-info", file).partition("Version needs section")[2]
     base = int(re.findall(r"Offset: (0x\w+)", section)[0], 16)
@@ -31,7 +39,7 @@ def remove_requirement(file: pathlib.Path, version: Version) -> None:
         entry = base + int(offset, 16)
         if not name:
             library = entry
-        elif name == "GLIBC_" + ".".join(map(str, version)):
+        elif name == version:
             (count,), (distance,) = struct.unpack_from("<H", content, library + COUNT_AT), struct.unpack_from("<I", content, entry + NEXT_AT)
             if count == 1:
                 raise ValueError(f"{name} is the only version that {file} requires of its library")

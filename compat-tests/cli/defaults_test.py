@@ -4,20 +4,15 @@ import contextlib
 import fcntl
 import json
 import os
-import pathlib
-import re
 import socket
 import struct
 import subprocess
 import sys
-import tempfile
 import unittest
-import unittest.mock
 
 from cli_case import CliCase
-from harness.broker import PROGRAM, Broker
+from harness.broker import Broker
 
-GUIDE = pathlib.Path(__file__).resolve().parents[2] / "docs/guides/testing.md"
 ISOLATED = ["unshare", "--map-root-user", "--net"]
 DEFAULTS = {"listeners": None, "log.dirs": None, "http.listener": None}
 FIRST, SECOND, MAPPED, CLOSED = 9092, 19092, 29092, 29093  # below the ports that the kernel gives to outgoing connections
@@ -83,14 +78,6 @@ class WhichBroker(CliCase):
         with Broker(DEFAULTS, arguments=("--dev", "--port", str(CLOSED), "--topic", "late")):
             self.assertEqual(self.next_line(waiting), b"ready\n")
             self.assertEqual(self.braid(f"topic list -b localhost:{CLOSED}"), "late\n")
-
-    def test_the_python_example_of_the_guide_works(self):
-        example = {}
-        exec(re.search(r"(?s)```python\n(.*?)```", GUIDE.read_text())[1], example)
-        folder = self.enterContext(tempfile.TemporaryDirectory())
-        pathlib.Path(folder, "braid").symlink_to(os.path.abspath(PROGRAM))
-        with unittest.mock.patch.dict(os.environ, PATH=folder), example["broker"]("orders:3") as servers:
-            self.assertEqual(self.braid(f"topic list -b {servers}"), "orders\n")
 
 
 if __name__ == "__main__":

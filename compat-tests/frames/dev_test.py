@@ -8,6 +8,7 @@ import subprocess
 import tempfile
 import unittest
 
+from harness import compile_jobs
 from harness.broker import PROGRAM, Broker, run, start_in_vain
 from harness.records_on_the_wire import create_topic, fetch, produce
 from harness.server_process import clean_environment
@@ -100,9 +101,11 @@ class Development(unittest.TestCase):
         """Runs a copy of ./dev without its scripts, and with programs that do nothing."""
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         shutil.copy(pathlib.Path(__file__).resolve().parents[2] / "dev", folder)
+        (folder / "compat-tests/harness").mkdir(parents=True)
+        shutil.copy(compile_jobs.__file__, folder / "compat-tests/harness")
         (folder / "calls").touch()
         idle = dict.fromkeys(("dpkg-query", "apt-cache", "apt-get", "pkg-config"), "")
-        for name, body in (idle | {"id": "echo 0", "cmake": 'echo "$@" >>calls'}).items():
+        for name, body in (idle | {"id": "echo 0", "cmake": '[ "$1" = --version ] || echo "$@" >>calls'}).items():
             (folder / name).write_text(f"#!/bin/sh\n{body}\n")
             (folder / name).chmod(0o755)
         ended = subprocess.run([folder / "dev", *command.split()], capture_output=True, text=True, check=False, env={"PATH": f"{folder}:/usr/bin:/bin"})

@@ -1,5 +1,9 @@
 # The packages, unpacked outside the checkout, and the package lists of ./dev. The other tests of this folder run in `./dev full`.
 braid_python_test(installation.packages packages_test.py)
+braid_python_test(installation.build_requirements build_requirements_test.py)
+braid_python_test(installation.braid_kafka braid_kafka_test.py)
+braid_python_test(installation.wheel registry_packages_test.py FULL ARGS Wheel)
+braid_python_test(installation.npm registry_packages_test.py FULL ARGS Npm)
 braid_python_test(installation.image_scripts image_scripts_test.py)
 braid_python_test(installation.ipv6 ipv6_test.py FULL)
 braid_python_test(installation.memory_settings memory_limit_test.py ARGS Settings)

@@ -13,7 +13,7 @@ import registered
 from builds import ROOT
 from jobs import Job
 from pool import LOGS
-from summaries import count_of_microbenchmarks, coverage_by_folder, last_line, last_line_with_test_counts, last_table_row, seed_and_counts
+from summaries import count_of_microbenchmarks, coverage_by_folder, last_line, last_line_with_test_counts, last_table_row, seed_and_counts, timed_steps
 
 RELEASE = ROOT / "build/release"
 TESTS = ROOT / "compat-tests"
@@ -141,6 +141,7 @@ FULL = {
     "etcd versions": script("clusters, snapshots and restores on etcd 3.5, 3.6 and 3.7", "installation/etcd_versions.py"),
     "deployment": script("Compose file, Kubernetes manifest, alerts and dashboard", "installation/deployment_test.py"),
     "chart": script("the Helm chart's values, and its upgrades against an API server", "installation/chart_test.py"),
+    "chart operations": script("passwords, maintenance, etcd's restore and roll, in the chart and Compose", "installation/chart_operations_test.py"),
     "power cuts": random_test("power loss and I/O errors at every call", "storage/store_test", "*StoreCrash*:*StoreFault*"),
     "cleaner power loss": random_test("power loss during relocation and compaction", "storage/cleaner_test",
                                       "*CleanerFaults*:AutomaticRelocation.*:RelocationSimulation.*"),
@@ -243,6 +244,8 @@ ROTATION = {
     "maintenance cost": random_test("cost of maintenance at scale", "storage/store_test", "*StoreCost*:*DoNotWaitFor*"),
     "fresh Debian 12": fresh_root("README commands and .deb on a fresh Debian 12", "bookworm", "test"),
     "fresh Debian 13": fresh_root("./dev serve and .deb on a fresh Debian 13", "trixie"),
+    "pip and npm": alone("from pip install and npm install to a passing test in 15 s", "installation/registry_packages_test.py", "CleanRoot",
+                         summary=timed_steps),
     "later Boost": alone("a build with a recent Boost and without Chart.js", "installation/later_boost.py"),
     "arm64 broker": dataclasses.replace(script("arm64 under qemu: a round trip, and directories of the other architecture", "installation/arm64_broker.py",
                                                BRAID_TIMEOUT_FACTOR="3"), preset="arm64"),

@@ -40,3 +40,8 @@ def last_line_with_test_counts(text: str) -> str:
     """Adds the totals of a nested `./dev test`, so that its skipped tests appear in the results."""
     totals = re.findall(r"^\d+ passed, \d+ failed, \d+ skipped$", text, re.MULTILINE)
     return f"{last_line(text)} ({totals[-1]})" if totals else last_line(text)
+
+
+def timed_steps(text: str) -> str:
+    """Each "NAME: N s" of the output, and the verdict."""
+    return "; ".join([*re.findall(r"\w[\w.]*: [\d.]+ s\b", text), last_line(text)])

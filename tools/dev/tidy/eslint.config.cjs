@@ -5,5 +5,6 @@ const globals = require("../../../build/tools/node/node_modules/globals");
 module.exports = [
   js.configs.recommended,
   { files: ["broker/**", "tools/**"], languageOptions: { globals: globals.browser } },
+  { files: ["packaging/**"], languageOptions: { globals: globals.node } },
   { files: ["compat-tests/**"], languageOptions: { globals: { ...globals.node, ...globals.browser } } },
 ];
