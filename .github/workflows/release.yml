@@ -1,4 +1,4 @@
-# For a tag vVERSION, publishes the tarball, the .deb and the images of Braid and etcd for x86-64 and arm64. docs/internals/releasing.md lists the settings it needs.
+# For a tag vVERSION, publishes the packages, the chart and the images of Braid and etcd for x86-64 and arm64. docs/internals/releasing.md lists the settings it needs.
 # This workflow passes actionlint, but has not yet run on a hosted service.
 name: Release
 
@@ -32,6 +32,12 @@ jobs:
             echo "::error::The tag is $GITHUB_REF_NAME, but CMakeLists.txt has the version $version."
             exit 1
           fi
+          for file in compat-tests/braid_compat/__init__.py packaging/kubernetes/chart/Chart.yaml; do
+            if ! grep --quiet --line-regexp --fixed-strings -e "__version__ = \"$version\"" -e "version: $version" "$file"; then
+              echo "::error::$file does not have the version $version."
+              exit 1
+            fi
+          done
           if [ -z "$REGISTRY" ] || [ "$IMAGE" = "$REGISTRY/" ]; then
             echo "::error::Set the repository variables IMAGE_REGISTRY and IMAGE_NAME."
             exit 1
@@ -61,14 +67,52 @@ jobs:
           fetch-depth: 0  # the program names the last commit that changed its sources
           persist-credentials: false
       - run: ./dev package
+      - name: Check the wheel's platform tag, and start its broker
+        run: |
+          apt-get install -y --no-install-recommends python3-venv
+          python3 -m venv build/check
+          build/check/bin/pip install auditwheel==6.8.2 build/packages/*.whl
+          tag=$(build/check/bin/auditwheel show --json build/packages/*.whl | python3 -c 'import json, sys; print(json.load(sys.stdin)["overall_tag"])')
+          ls build/packages/*-"$tag".whl
+          build/check/bin/python -c 'import braid_kafka; print(braid_kafka.Broker("orders").start())'
       - uses: actions/upload-artifact@v6
         with:
           name: packages-${{ matrix.runner }}
-          path: build/packages/braid[-_]*
+          path: |
+            build/packages/braid[-_]*
+            !build/packages/braid-kafka-*
+          if-no-files-found: error
+
+  # npm has one file for each version, so its package is made again, with both programs.
+  portable-packages:
+    needs: packages
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v7
+        with:
+          pattern: packages-ubuntu-*
+          merge-multiple: true
+          path: build/native
+      - name: Pack the npm package, the suite and the chart
+        run: |
+          mkdir build/portable
+          python3 -B packaging/wrap_tarball.py npm build/portable build/native/braid-*.tar.gz
+          python3 -m pip wheel --no-deps --wheel-dir build/portable ./compat-tests
+          helm package --destination build/portable packaging/kubernetes/chart
+          cd build/portable
+          for file in *.whl braid-[0-9]*.tgz; do sha256sum "$file" >"$file.sha256"; done
+      - uses: actions/upload-artifact@v6
+        with:
+          name: packages-portable
+          path: build/portable
           if-no-files-found: error
 
   images:
-    needs: [check, test, packages]
+    needs: [check, test, portable-packages]
     strategy:
       matrix:
         include:
@@ -140,4 +184,50 @@ jobs:
         env:
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}
-        run: gh release create "$GITHUB_REF_NAME" --verify-tag --title "Braid $VERSION" --notes-file notes.md ./*.tar.gz ./*.deb SHA256SUMS
+        run: gh release create "$GITHUB_REF_NAME" --verify-tag --title "Braid $VERSION" --notes-file notes.md ./*.tar.gz ./*.deb ./*.whl ./*.tgz SHA256SUMS
+
+  # A registry never takes a version twice, so each has a job of its own, which can be repeated alone.
+  registries:
+    needs: [check, publish]
+    strategy:
+      fail-fast: false
+      matrix:
+        registry: [pypi, npm, chart]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      packages: write
+    env:
+      VERSION: ${{ needs.check.outputs.version }}
+    steps:
+      - uses: actions/download-artifact@v7
+        with:
+          pattern: packages-*
+          merge-multiple: true
+      - name: Publish the wheels
+        if: matrix.registry == 'pypi'
+        env:
+          TWINE_USERNAME: __token__
+          TWINE_PASSWORD: ${{ secrets.PYPI_TOKEN }}
+        run: |
+          if [ -z "$TWINE_PASSWORD" ]; then echo "::notice::The wheels are not published, because PYPI_TOKEN is not set."; exit 0; fi
+          pipx run twine upload --non-interactive --skip-existing ./*.whl
+      - name: Publish the npm package
+        if: matrix.registry == 'npm'
+        env:
+          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
+        run: |
+          if [ -z "$NPM_TOKEN" ]; then echo "::notice::The npm package is not published, because NPM_TOKEN is not set."; exit 0; fi
+          registry=$(npm config get registry)
+          echo "${registry#*:}:_authToken=\${NPM_TOKEN}" >npmrc
+          npm publish --userconfig npmrc "./braid-kafka-$VERSION.tgz"
+      - name: Publish the chart
+        if: matrix.registry == 'chart'
+        env:
+          CHART_PATH: ${{ vars.CHART_PATH }}
+          REGISTRY_USER: ${{ vars.IMAGE_REGISTRY_USER || github.actor }}
+          REGISTRY_TOKEN: ${{ secrets.IMAGE_REGISTRY_TOKEN || github.token }}
+        run: |
+          if [ -z "$CHART_PATH" ]; then echo "::notice::The chart is not published, because CHART_PATH is not set."; exit 0; fi
+          helm registry login --username "$REGISTRY_USER" --password-stdin "$REGISTRY" <<<"$REGISTRY_TOKEN"
+          helm push "braid-$VERSION.tgz" "oci://$REGISTRY/$CHART_PATH"

@@ -65,6 +65,31 @@ class Workflows(unittest.TestCase):
                                    stdout=subprocess.PIPE, text=True, check=True)
             self.assertEqual(ended.stdout, f"{revision}\n")
 
+    def test_a_release_needs_one_version_in_the_program_the_suite_and_the_chart(self):
+        files = ["compat-tests/braid_compat/__init__.py", "packaging/kubernetes/chart/Chart.yaml"]
+        version = subprocess.run([ROOT / "dev", "version"], stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
+        for outdated in files:
+            subprocess.run(["cp", "--parents", "dev", "CMakeLists.txt", *files, self.work], cwd=ROOT, check=True)
+            (self.work / outdated).write_text((ROOT / outdated).read_text().replace(version, "0.0.1"))
+            ended = run_step("Check the tag and the settings", self.work, GITHUB_REF_NAME=f"v{version}", **SETTINGS)
+            self.assertEqual((ended.returncode, ended.stdout), (1, f"::error::{outdated} does not have the version {version}.\n"))
+
+    def test_each_registry_gets_its_files_only_if_it_is_configured(self):
+        for name in ("braid_kafka-1-py3-none-manylinux_2_34_aarch64.whl", "braid_compat-1-py3-none-any.whl"):
+            (self.work / name).touch()
+        for name in ("pipx", "npm", "helm"):
+            (self.work / name).write_text(f'#!/bin/sh\nif [ "$1" = config ]; then echo https://npm.example/; else echo {name} "$@"; fi\n')
+            (self.work / name).chmod(0o755)
+        common = {**SETTINGS, "PATH": f"{self.work}:{os.defpath}", "VERSION": "1", "REGISTRY_USER": "user", "REGISTRY_TOKEN": "token"}
+        for step, variable, command in (("Publish the wheels", "TWINE_PASSWORD", r"twine upload .* \./braid_compat-1-\S+ \./braid_kafka-1-"),
+                                        ("Publish the npm package", "NPM_TOKEN", r"npm publish .* \./braid-kafka-1\.tgz"),
+                                        ("Publish the chart", "CHART_PATH", r"helm push braid-1\.tgz oci://registry\.example/given")):
+            for value, expected in (("", r"\A::notice::.*is not set\.\n\Z"), ("given", command)):
+                ended = run_step(step, self.work, **common, **{variable: value})
+                self.assertEqual(ended.returncode, 0, ended.stdout)
+                self.assertRegex(ended.stdout, expected)
+        self.assertEqual((self.work / "npmrc").read_text(), "//npm.example/:_authToken=${NPM_TOKEN}\n")
+
     def test_a_damaged_package_is_not_published(self):
         names = ["braid-1-linux-aarch64.tar.gz", "braid_1_amd64.deb"]
         for name in names:
