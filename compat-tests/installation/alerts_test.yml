@@ -248,6 +248,29 @@ tests:
             exp_annotations: {summary: "Group billing is more than 100,000 records behind on orders."}
   - interval: 1m
     input_series:
+      - series: braid_consumergroup_unknown_lag_partitions{job="braid", instance="b1", consumergroup="billing", topic="orders"}
+        values: 0+0x19 1+0x20
+      - series: braid_consumergroup_unknown_lag_partitions{job="braid", instance="b1", consumergroup="retired", topic="orders"}
+        values: 1+0x40
+      - series: braid_share_group_unknown_lag_partitions{job="braid", instance="b2", group="workers", topic="jobs"}
+        values: 0+0x19 2+0x20
+      - series: kafka_consumergroup_members{job="braid", instance="b1", consumergroup="billing"}
+        values: 1+0x24 0+0x4 1+0x10  # it crashes and starts again
+      - series: kafka_consumergroup_members{job="braid", instance="b1", consumergroup="retired"}
+        values: 0+0x40
+      - series: kafka_consumergroup_members{job="braid", instance="b1", consumergroup="workers"}
+        values: 1+0x40
+    alert_rule_test:
+      - {alertname: BraidLagUnknown, eval_time: 34m}
+      - alertname: BraidLagUnknown
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: braid, consumergroup: billing, topic: orders}
+            exp_annotations: {summary: "The lag of group billing on orders is unknown, so a member may be stuck on its first record. `braid group describe` gives the cause."}
+          - exp_labels: {severity: warning, job: braid, consumergroup: workers, topic: jobs}
+            exp_annotations: {summary: "The lag of group workers on jobs is unknown, so a member may be stuck on its first record. `braid group describe` gives the cause."}
+  - interval: 1m
+    input_series:
       - series: braid_share_group_lag{job="braid", instance="b1", group="workers", topic="jobs"}
         values: 50000+0x19 50001+0x20
       - series: braid_share_group_lag{job="braid", instance="b2", group="workers", topic="jobs"}
