@@ -174,6 +174,7 @@ FULL = {
     "mistakes with schedule topics": registered_tests("sizes, tombstones, retries and transactions, and an upgrade from 8810ecb7", "schedule.mistakes"),
     "delayed delivery under faults": script("schedule topics and back-off over kills and failovers", "history/delayed_delivery_test.py"),
     "directories with Kafka's tools": registered_tests("moving a partition between directories with Kafka's tools", "directories.kafka_tools"),
+    "scripts with Kafka's names": registered_tests("the image's scripts print what Kafka's own print", "installation.kafka_output_originals"),
     "directories with hung reads": registered_tests("a directory whose reads hang", "directories.hung_reads"),
     "directories from a backup": registered_tests("a restored metadata directory", "directories.restore"),
     "directories in a cluster": registered_tests("a failed, full or hung directory in a cluster", "directories.cluster"),
