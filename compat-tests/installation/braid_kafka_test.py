@@ -71,7 +71,7 @@ class WithTemporaryFolder(unittest.TestCase):
                           ("kill of the group", lambda run: os.killpg(run.pid, signal.SIGKILL))):
             with self.subTest(name), subprocess.Popen(command, env=self.environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE, process_group=0) as tests:
                 self.assertRegex(tests.stdout.readline(), rb"^127\.0\.0\.1:\d+\n")
-                self.assertEqual(len(self.leftovers()), 3, "the directory, the broker and its guardian")
+                eventually(lambda: len(self.leftovers()) == 3, "the directory, the broker and its guardian")
                 end(tests)
                 tests.wait(PATIENCE_SECONDS)
                 eventually(lambda: not self.leftovers(), "the broker and its directory to go")
@@ -154,6 +154,17 @@ class Python(WithTemporaryFolder):
         with self.broker() as broker:
             os.kill(*processes_that_name(f"log.dir={self.folder}"), signal.SIGKILL)
             self.assertRaisesRegex(braid_kafka.BrokerError, "(?s)signal 9.*RUNNING", broker.stop)
+
+    def test_the_next_run_cleans_up_after_a_killed_guardian_and_spares_the_others(self):
+        with subprocess.Popen([sys.executable, "-B", "-c", PYTHON_RUN], env=self.environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as tests:
+            tests.stdout.readline()
+            os.kill(*processes_that_name(f"guardian\0{self.folder}"), signal.SIGKILL)
+            tests.kill()
+        with self.broker("spared") as spared:
+            eventually(lambda: len(self.leftovers()) == 3, "the earlier broker and its directory to go")
+            with self.broker():
+                pass
+            self.assertEqual((len(self.leftovers()), self.topics(spared)), (3, {"spared": 1}))
 
     def test_nothing_outlives_a_run(self):
         self.expect_no_leftovers_of(sys.executable, "-B", "-c", PYTHON_RUN)
