@@ -82,7 +82,7 @@ void ClusterMember::start(EventLoops& loops, std::function<void(bool)> set_servi
                      [this](BrokerId peer, BrokerEpoch epoch) { service_.peer_down(peer, epoch); });
   parts_.directories.placement().offline().start_reporting();
   parts_.directories.on_sample([this, notify = std::move(set_serving), reconnect = std::move(force_reconnects)] {
-    service_.report_disk(parts_.directories.disk_state());
+    report_disk();
     replication_.report_full(parts_.directories.full_stores());
     notify(!service_.has_withdrawn());
     replication_.report_membership();
@@ -92,6 +92,15 @@ void ClusterMember::start(EventLoops& loops, std::function<void(bool)> set_servi
   });
   // With a block of ids in hand, new idempotent producers can start while etcd is down.
   asio::co_spawn(loops.first(), parts_.producer_ids.reserve_block(), asio::detached);
+}
+
+void ClusterMember::report_disk() {
+  const DiskMonitor& monitor = *parts_.directories.all().front().monitor();
+  replication_.report_stall(monitor.write_stall());
+  // Brokers compare only their writes, so a hung read is never taken for a shared stall.
+  const bool is_shared =
+      monitor.state() == DiskState::kHung && !monitor.has_hung_read() && !replication_.health().stalls_alone;
+  service_.report_disk(parts_.directories.disk_state(), is_shared);
 }
 
 std::vector<std::string_view> ClusterMember::unready_reasons() {

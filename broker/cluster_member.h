@@ -33,6 +33,7 @@ class ClusterMember {
   void start(EventLoops& loops, std::function<void(bool)> set_serving, std::function<void()> force_reconnects);
 
   std::vector<std::string_view> unready_reasons();
+  std::vector<std::string_view> restart_risks() const { return service_.restart_risks(); }
   void add_to(MetricsSnapshot& snapshot) const { snapshot.replication.traffic = replication_.traffic(); }
 
   // Shutdown, in this order.
@@ -47,6 +48,8 @@ class ClusterMember {
   void mark_clean_shutdown() const;
 
  private:
+  void report_disk();
+
   NodeParts& parts_;
   ReplicationService replication_;
   ClusterService service_;

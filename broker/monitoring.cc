@@ -91,6 +91,10 @@ std::vector<std::string_view> Monitoring::unready_reasons() const {
   return reasons;
 }
 
+std::vector<std::string_view> Monitoring::restart_risks() const {
+  return of_.cluster != nullptr ? of_.cluster->restart_risks() : std::vector<std::string_view>{};
+}
+
 bool Monitoring::is_disk_full() const {
   const DirectorySet& directories = of_.parts.directories;
   const DiskState state = directories.disk_state();

@@ -37,6 +37,7 @@ class Monitoring final : private StatusSource {
 
  private:
   std::vector<std::string_view> unready_reasons() const override;
+  std::vector<std::string_view> restart_risks() const override;
   bool is_disk_full() const override;
   std::vector<std::string> listener_addresses() const override;
   bool alive() const override { return !of_.parts.lane.failed(); }

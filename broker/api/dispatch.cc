@@ -1,9 +1,11 @@
 #include "broker/api/dispatch.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
 #include "broker/api/audited_exchange.h"
+#include "broker/api/connection_use.h"
 #include "broker/api/node.h"
 #include "broker/api/throttling.h"
 #include "broker/config/resource_plan.h"
@@ -81,6 +83,7 @@ Answer Dispatcher::answer(const ServedApi& served, const Caller& caller, protoco
     arena_.reset();
     return refuse("a malformed request header: " + read.error().message(), key, version);
   }
+  caller.client.use = std::max(caller.client.use, connection_use_of(served.api->key));
   if (node_.authorizer.enabled()) {
     ClientFacts& client = caller.client;
     node_.authorizer.refresh(client.permissions, node_.metadata.image()->security->acls, client.principal, client.host,

@@ -54,6 +54,9 @@ struct BrokerFacts {
   const AdvertisedAddress& address_for(std::string_view listener) const;
 };
 
+/// What a connection has been used for so far. Requests that every client sends do not count.
+enum class ConnectionUse : std::uint8_t { kNone, kProducing, kOther };
+
 /// What is known of a client. Owned by its connection.
 struct ClientFacts {
   std::string software_name;  // at most kSoftwareNameBytesMax, as is the version
@@ -62,6 +65,7 @@ struct ClientFacts {
   std::string host;  // its address, without the port
   std::uint16_t port = 0;
   bool has_sent_api_versions = false;
+  ConnectionUse use = ConnectionUse::kNone;
   std::shared_ptr<StandaloneCommits> standalone_commits = {};  // from its first OffsetCommit without membership
   std::shared_ptr<CommitBacklog> commit_backlog = {};          // from its first OffsetCommit
   std::string token_id = {};                                   // of the delegation token that it has logged in with
@@ -70,7 +74,7 @@ struct ClientFacts {
   protocol::Instant muted_until = {};           // a quota is exceeded: no request starts before this time
   SaslSession* sasl = nullptr;                  // null without SASL; valid only until the handler returns
   bool has_scram_password = false;              // it has logged in with one, and so its user can be deleted
-  std::shared_ptr<void> connection_token = {};  // set by ShareFetch, whose sessions close when it is destroyed
+  std::shared_ptr<void> connection_token = {};  // expires at the hang-up, which ends fetches and share sessions
 };
 
 /// What a reply needs of its request.

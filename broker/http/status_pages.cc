@@ -1,6 +1,7 @@
 #include "broker/http/status_pages.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "broker/http/metrics_page.h"
@@ -34,13 +35,21 @@ bool query_has(std::string_view query, std::string_view parameter) {
   return false;
 }
 
+/// A member of a JSON object, with a comma before it. The items are constants or numeric addresses, so nothing needs
+/// escaping.
+std::string json_list_member(std::string_view name, const auto& items) {
+  std::string member = std::string(",\"").append(name).append("\":[");
+  for (const auto& item : items) member.append(member.ends_with('[') ? "\"" : ",\"").append(item).append("\"");
+  return member.append("]");
+}
+
 }  // namespace
 
 asio::awaitable<HttpReply> StatusPages::answer(const std::string& target) {
   const std::string_view path = std::string_view(target).substr(0, target.find('?'));
   const std::string_view query = std::string_view(target).substr(std::min(path.size() + 1, target.size()));
   if (path == "/healthz") co_return health();
-  if (path == "/readyz") co_return readiness(query_has(query, "detail=listeners"));
+  if (path == "/readyz") co_return readiness(query);
   const bool is_public = path == "/public_metrics";
   if (!is_public && path != "/metrics")
     co_return HttpReply{.status = kNotFound, .body = "served here: /healthz /readyz /metrics /public_metrics\n"};
@@ -56,21 +65,15 @@ HttpReply StatusPages::health() const {
   return {.status = kUnavailable, .body = "the storage has failed\n"};
 }
 
-/// The reasons are constants and the addresses are numeric, so nothing needs escaping.
-HttpReply StatusPages::readiness(bool with_listeners) const {
+HttpReply StatusPages::readiness(std::string_view query) const {
   const auto reasons = source_.unready_reasons();
-  std::string list;
-  for (const std::string_view reason : reasons) list += (list.empty() ? "\"" : ",\"") + std::string(reason) + "\"";
+  std::string body = reasons.empty() ? R"({"ready":true)" : R"({"ready":false)";
+  body += json_list_member("reasons", reasons);
   // A single broker stays ready, or a load balancer would keep away the clients that can free space.
-  if (source_.is_disk_full()) list += R"(],"warnings":["the disk is full")";
-  if (with_listeners) {
-    list += "],\"listeners\":[";
-    for (const std::string& address : source_.listener_addresses())
-      list += (list.ends_with('[') ? "\"" : ",\"") + address + "\"";
-  }
-  return {.status = reasons.empty() ? 200U : kUnavailable,
-          .content_type = "application/json",
-          .body = std::string("{\"ready\":") + (reasons.empty() ? "true" : "false") + ",\"reasons\":[" + list + "]}\n"};
+  if (source_.is_disk_full()) body += json_list_member("warnings", std::array{"the disk is full"});
+  if (query_has(query, "detail=listeners")) body += json_list_member("listeners", source_.listener_addresses());
+  if (query_has(query, "detail=restart")) body += json_list_member("restart_risks", source_.restart_risks());
+  return {.status = reasons.empty() ? 200U : kUnavailable, .content_type = "application/json", .body = body + "}\n"};
 }
 
 asio::awaitable<HttpReply> StatusPages::metrics(MetricsDetail detail, bool with_clients) {

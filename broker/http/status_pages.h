@@ -24,6 +24,8 @@ class StatusSource {
   virtual ~StatusSource() = default;
   /// Why the broker should get no requests now; empty: it is ready.
   virtual std::vector<std::string_view> unready_reasons() const = 0;
+  /// Why the broker should not be restarted now.
+  virtual std::vector<std::string_view> restart_risks() const = 0;
   virtual bool is_disk_full() const = 0;
   /// The numeric HOST:PORT to which each Kafka listener is bound.
   virtual std::vector<std::string> listener_addresses() const = 0;
@@ -45,7 +47,7 @@ class StatusPages {
 
  private:
   HttpReply health() const;
-  HttpReply readiness(bool with_listeners) const;
+  HttpReply readiness(std::string_view query) const;
   boost::asio::awaitable<HttpReply> metrics(MetricsDetail detail, bool with_clients);
 
   StatusSource& source_;

@@ -8,7 +8,7 @@ if(BRAID_TESTS)
   braid_files(tiering *.cc ../partition/remote ../tiering/manifest ../tiering/rules)
   list(FILTER tiering EXCLUDE REGEX "_(test|fuzz)\\.cc$")
   braid_program(replication_simulation
-    SOURCES ${simulation} ../cluster/controller/leader_choice.cc ../cluster/controller/leadership.cc
+    SOURCES ${simulation} ../cluster/controller/leader_choice.cc ../cluster/controller/leadership.cc ../cluster/controller/shutdown_rules.cc
       ${tiering} ../tiering/format/object_index.cc ../tiering/store/object_checks.cc ../tiering/store/object_store.cc ../testing/memory_object_store.cc
     DEPS braid_replication fmt::fmt)
   # The linker sends the calls of each safety rule through testing/broken_rules.cc.

@@ -29,39 +29,45 @@ constexpr const char* kDefaultHealthAddress = "127.0.0.1:9404";
 constexpr const char* kHealthAddressVariable = "KAFKA_HTTP_LISTENER";
 
 struct HealthAnswer {
-  std::string reason = {};     // empty when the broker is ready
+  std::string reason = {};     // empty when the broker is ready, or safe to restart
   std::string listeners = {};  // of the broker that has answered, if it was asked for them
 };
 
-std::string list_in(const std::string& body, const char* field) {
+/// Empty if the body has no such list.
+std::optional<std::string> list_in(const std::string& body, const char* field) {
   boost::system::error_code malformed;
   const boost::json::value parsed = boost::json::parse(body, malformed);
   const boost::json::value* const list = parsed.is_object() ? parsed.get_object().if_contains(field) : nullptr;
+  if (list == nullptr || !list->is_array()) return std::nullopt;
   std::vector<std::string_view> items;
-  if (list != nullptr && list->is_array())
-    for (const boost::json::value& each : list->get_array())
-      if (each.is_string()) items.emplace_back(each.get_string());
+  for (const boost::json::value& each : list->get_array())
+    if (each.is_string()) items.emplace_back(each.get_string());
   return join_list(items);
 }
 
-HealthAnswer ask_over_http(const Endpoint& server, bool with_listeners, std::chrono::milliseconds timeout) {
+HealthAnswer ask_over_http(const Endpoint& server, bool with_listeners, bool about_restart,
+                           std::chrono::milliseconds timeout) {
   constexpr unsigned kHttpOk = 200;
   constexpr std::size_t kResponseBytesMax = 1024 * 1024;
+  std::string target = about_restart ? "/readyz?detail=restart" : "/readyz";
+  if (with_listeners) target += about_restart ? "&detail=listeners" : "?detail=listeners";
   // A listener with TLS answers health checks without it too.
-  const HttpUrl url{false,
-                    {server.host, server.port},
-                    host_and_port(server.host, server.port),
-                    with_listeners ? "/readyz?detail=listeners" : "/readyz"};
+  const HttpUrl url{false, {server.host, server.port}, host_and_port(server.host, server.port), target};
   const auto response = http_request(url, nullptr, {"GET", url.target, {}, {}, kResponseBytesMax}, timeout);
   // Without IPv4, not even the loopback address exists, and `localhost` may name only that.
   if (response.has_error() && response.error() == boost::system::errc::network_unreachable &&
       is_loopback(server.host) && server.host != "::1")
-    return ask_over_http({server.name, "::1", server.port}, with_listeners, timeout);
+    return ask_over_http({server.name, "::1", server.port}, with_listeners, about_restart, timeout);
   if (response.has_error())
     return {"no HTTP response from " + host_and_port(server.host, server.port) + ": " + response.error().message()};
-  return {response->status == kHttpOk ? list_in(response->body, "warnings")
-                                      : "HTTP " + std::to_string(response->status) + ": " + excerpt(response->body),
-          list_in(response->body, "listeners")};
+  std::string reason = "HTTP " + std::to_string(response->status) + ": " + excerpt(response->body);
+  if (about_restart) {
+    reason =
+        list_in(response->body, "restart_risks").value_or("the broker does not report it, as before 0.6.0; " + reason);
+  } else if (response->status == kHttpOk) {
+    reason = list_in(response->body, "warnings").value_or("");
+  }
+  return {reason, list_in(response->body, "listeners").value_or("")};
 }
 
 /// Each server must return metadata, and advertise an address that leads to its own cluster.
@@ -88,7 +94,7 @@ bool is_variable_set(const char* name) {
 Outcome<HealthCheck> choose_health_check(const HealthOptions& options) {
   const bool has_address_variable = is_variable_set(kHealthAddressVariable);
   if (!options.kafka.servers.empty() || !options.kafka.command_config.empty() ||
-      (!options.address && !has_address_variable && client::has_connection_variables())) {
+      (!options.address && !has_address_variable && !options.safe_to_restart && client::has_connection_variables())) {
     TRY(const auto settings, client::resolve_connection(options.kafka.servers, options.kafka.command_config));
     for (const std::string& warning : settings.warnings) print_note(options.kafka, "warning: " + warning);
     return HealthCheck(
@@ -101,8 +107,9 @@ Outcome<HealthCheck> choose_health_check(const HealthOptions& options) {
   if (is_wildcard(server->host)) server->host = "localhost";
   // Several brokers on one machine share the default, and the first one to start gets it.
   const bool is_guess = !options.address && (!has_address_variable || client::has_connection_variables());
-  return HealthCheck(
-      [server, is_guess](std::chrono::milliseconds timeout) { return ask_over_http(*server, is_guess, timeout); });
+  return HealthCheck([server, is_guess, about_restart = options.safe_to_restart](std::chrono::milliseconds timeout) {
+    return ask_over_http(*server, is_guess, about_restart, timeout);
+  });
 }
 
 HealthAnswer await_health(const HealthCheck& check_once, const HealthOptions& options) {
@@ -144,6 +151,10 @@ CLI::App* add_health_command(CLI::App& app, HealthOptions& options) {
   });
   add_connection_options(*command, options.kafka, "$BRAID_BOOTSTRAP_SERVER, or the check of --address");
   address->excludes("--port", "--bootstrap-server", "--command-config");
+  command
+      ->add_flag("--safe-to-restart", options.safe_to_restart,
+                 "check instead that the other brokers can keep all its partitions writable")
+      ->excludes("--port", "--bootstrap-server", "--command-config");
   command->add_option("--timeout-ms", options.timeout_ms, "how long to wait for one response")
       ->check(CLI::Range(1, kTimeoutMsMax))
       ->capture_default_str();
@@ -152,7 +163,7 @@ CLI::App* add_health_command(CLI::App& app, HealthOptions& options) {
       ->capture_default_str();
   command->footer(
       "With -b, every named broker must serve a Kafka client. Otherwise the command queries /readyz.\n"
-      "Exit codes: 0 ready, 2 bad usage, 10 not ready or unreachable.");
+      "Exit codes: 0 ready or safe, 2 bad usage, 10 not ready, not safe or unreachable.");
   return command;
 }
 
@@ -167,9 +178,11 @@ int health(const HealthOptions& options) {
     print_note(options.kafka, fmt::format("checked the broker that listens on {}; -b HOST:PORT selects another",
                                           excerpt(answer.listeners)));
   const std::string reason = protocol::printable(answer.reason);
-  std::string line = reason.empty() ? "ready" : "not ready: " + reason;
+  const std::string state = options.safe_to_restart ? "safe to restart" : "ready";
+  std::string line = reason.empty() ? state : fmt::format("not {}: {}", state, reason);
+  const char* const field = options.safe_to_restart ? "safe_to_restart" : "ready";
   if (options.format == "json")
-    line = boost::json::serialize(boost::json::object{{"ready", reason.empty()}, {"reason", reason}});
+    line = boost::json::serialize(boost::json::object{{field, reason.empty()}, {"reason", reason}});
   const int printed = print(line + "\n");
   return reason.empty() ? printed : kExitUnhealthy;
 }

@@ -15,6 +15,7 @@ struct HealthOptions {
   std::optional<std::string> address = {};  // of the HTTP listener
   SessionOptions kafka = {};                // only its servers and its command_config are used
   double wait_seconds = 0;                  // 0: check once
+  bool safe_to_restart = false;             // checks that instead of readiness
   int timeout_ms = 3000;
   std::string format = "text";
 };

@@ -11,6 +11,7 @@
 //   LEADER_NOT_AVAILABLE; from 6 on, one whose leader lacks that listener has LISTENER_NOT_FOUND.
 //   Version 0 lists only live replicas, and reports REPLICA_NOT_AVAILABLE if it leaves one out.
 // - A broker that knows its metadata to be outdated does not list itself, neither as a broker nor as a leader.
+// - A producer gets LEADER_NOT_AVAILABLE for a partition whose leader serves only reads, so that it chooses others.
 // - 8 authorised operations, for topics, known or not, and (8-10) the cluster. 7 leader epochs.
 #include "broker/api/handlers.h"
 
@@ -23,6 +24,7 @@
 #include "broker/api/advertised_host.h"
 #include "broker/api/audit_rules.h"
 #include "broker/api/broker_address.h"
+#include "broker/api/connection_use.h"
 #include "broker/api/later.h"
 #include "broker/api/limits.h"
 #include "broker/api/node.h"
@@ -75,7 +77,9 @@ class MetadataAnswer {
         image_(node.metadata.client_image()),
         describer_(node.metadata, *image_, question.client.listener,
                    question.head.version == 0 ? PartitionDescriber::OfflineReplicas::kOmit
-                                              : PartitionDescriber::OfflineReplicas::kList) {}
+                                              : PartitionDescriber::OfflineReplicas::kList,
+                   only_produces(question.client) ? PartitionDescriber::ReadOnlyLeaders::kOmit
+                                                  : PartitionDescriber::ReadOnlyLeaders::kName) {}
 
   Reply build() {
     if (names_by_id_too_early(question_.request, question_.head.version)) return refusal();

@@ -20,11 +20,12 @@ void omit_offline_replicas(PartitionDescription& description) {
 }  // namespace
 
 PartitionDescriber::PartitionDescriber(MetadataLog& metadata, const MetadataImage& image, std::string_view listener,
-                                       OfflineReplicas offline)
+                                       OfflineReplicas offline, ReadOnlyLeaders read_only)
     : metadata_(metadata),
       image_(image),
       listener_(listener),
       offline_(offline),
+      read_only_(read_only),
       local_offline_(metadata.applied().offline_replicas()) {
   if (local_offline_->empty()) return;
   sole_replica_offline_.error = protocol::ErrorCode::kLeaderNotAvailable;
@@ -50,10 +51,12 @@ const PartitionDescription& PartitionDescriber::describe(const PartitionState* s
   description.error = protocol::ErrorCode::kLeaderNotAvailable;
   if (state == nullptr) return description;
   const ClusterImage& cluster = *image_.cluster;
-  if (cluster.live_endpoint(state->leader, listener_) != nullptr) {
+  const bool omits_leader = state->phase == PartitionPhase::kElecting && read_only_ == ReadOnlyLeaders::kOmit;
+  const BrokerId leader = omits_leader ? kNoBroker : state->leader;
+  if (cluster.live_endpoint(leader, listener_) != nullptr) {
     description.error = protocol::ErrorCode::kNone;
-    description.leader = protocol::BrokerId{state->leader};
-  } else if (cluster.status(state->leader).alive) {
+    description.leader = protocol::BrokerId{leader};
+  } else if (cluster.status(leader).alive) {
     description.error = protocol::ErrorCode::kListenerNotFound;
   }
   description.leader_epoch = state->leader_epoch;

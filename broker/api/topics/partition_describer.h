@@ -29,9 +29,13 @@ class PartitionDescriber {
   /// kOmit leaves offline replicas out of all lists, and reports their partitions with REPLICA_NOT_AVAILABLE.
   enum class OfflineReplicas : std::uint8_t { kList, kOmit };
 
+  /// Whether a follower that serves only reads, in place of a lost `async` leader, is named as the leader.
+  enum class ReadOnlyLeaders : std::uint8_t { kName, kOmit };
+
   /// The arguments must outlive this object.
   PartitionDescriber(MetadataLog& metadata, const MetadataImage& image, std::string_view listener,
-                     OfflineReplicas offline = OfflineReplicas::kList);
+                     OfflineReplicas offline = OfflineReplicas::kList,
+                     ReadOnlyLeaders read_only = ReadOnlyLeaders::kName);
 
   /// Sets the fields that Metadata and DescribeTopicPartitions have in common. The lists live as long as this object.
   template <class ResponsePartition>
@@ -54,6 +58,7 @@ class PartitionDescriber {
   const MetadataImage& image_;
   const std::string_view listener_;
   const OfflineReplicas offline_;
+  const ReadOnlyLeaders read_only_;
   const std::shared_ptr<const PartitionRegistry::Keys> local_offline_;
   PartitionDescription sole_replica_offline_;
   std::unordered_map<const PartitionState*, PartitionDescription> descriptions_;

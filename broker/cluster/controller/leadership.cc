@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/cluster/controller/leader_choice.h"
+#include "broker/cluster/controller/shutdown_rules.h"
 #include "broker/replication/protocol/recovery_rules.h"
 #include "broker/replication/protocol/resignation.h"
 #include "broker/replication/protocol/slow_replicas.h"
@@ -65,11 +66,13 @@ class LeadershipEdit {
 
     for (const BrokerId replica : state_.replicas) {
       const BrokerStatus status = brokers_.status(replica);
-      if (replica != state_.leader && (!status.alive || status.stopping)) leave_isr(replica);
+      if (replica != state_.leader && (!status.alive || status.disk_full)) leave_isr(replica);
     }
     if (reassignment_is_ready() && !changes_voters() && !has_broker(state_.removing, state_.leader))
       complete_reassignment();
     state_.min_isr = effective_min_isr(state_.mode, policy_.min_isr, state_.replicas.size() - state_.adding.size());
+    for (const BrokerId replica : state_.replicas)
+      if (leaves_isr_to_stop(state_, replica, brokers_)) leave_isr(replica);
     if (std::ssize(state_.isr) >= state_.min_isr) state_.eligible.clear();  // the high watermark may pass them now
     remove_cancelled_replicas();
     choose_phase();
@@ -120,7 +123,7 @@ class LeadershipEdit {
 
   void hand_over(BrokerId successor) {
     if (state_.phase != PartitionPhase::kServing || successor == state_.leader) return;
-    if (!has_broker(state_.isr, successor)) return;
+    if (!has_broker(successors(), successor)) return;
     state_.phase = PartitionPhase::kHandingOver;
     state_.successor = successor;
   }
@@ -294,12 +297,11 @@ class LeadershipEdit {
 
   // -- planned changes
 
-  BrokerId best_successor() const {
-    return first_live_replica(state_, brokers_except(state_.isr, {state_.leader}), brokers_);
-  }
+  BrokerIds successors() const { return active_brokers_of(brokers_except(state_.isr, {state_.leader}), brokers_); }
+  BrokerId best_successor() const { return first_live_replica(state_, successors(), brokers_); }
 
   void choose_phase() {
-    if (state_.phase == PartitionPhase::kHandingOver && has_broker(state_.isr, state_.successor)) return;
+    if (state_.phase == PartitionPhase::kHandingOver && has_broker(successors(), state_.successor)) return;
     const bool ready = reassignment_is_ready();
     const bool leaves = brokers_.status(state_.leader).stopping || (ready && !changes_voters());
     state_.successor = leaves ? best_successor() : kNoBroker;
@@ -339,7 +341,8 @@ class LeadershipEdit {
 
   bool reassignment_is_ready() const {
     if (state_.adding.empty() && state_.removing.empty()) return false;
-    const BrokerIds staying = brokers_except(brokers_except(state_.isr, state_.removing), state_.unverified);
+    BrokerIds staying = brokers_except(brokers_except(state_.isr, state_.removing), state_.unverified);
+    std::erase_if(staying, [&](BrokerId id) { return id != state_.leader && brokers_.status(id).stopping; });
     if (is_cancelled()) return !staying.empty();
     if (!brokers_except(brokers_except(state_.adding, state_.removing), staying).empty()) return false;
     const BrokerIds target = target_replicas(state_);
@@ -461,13 +464,5 @@ PartitionState restored_partition_state(PartitionState state, std::int32_t margi
 BrokerIds original_replicas(const PartitionState& state) { return brokers_except(state.replicas, state.adding); }
 
 BrokerIds target_replicas(const PartitionState& state) { return brokers_except(state.replicas, state.removing); }
-
-bool delays_shutdown(const PartitionState& state, BrokerId broker, const BrokerStatuses& brokers) {
-  if (state.phase == PartitionPhase::kElecting || !has_broker(state.isr, broker)) return false;
-  return std::ranges::any_of(state.isr, [&](BrokerId other) {
-    const BrokerStatus status = brokers.status(other);
-    return other != broker && status.alive && !status.stopping;
-  });
-}
 
 }  // namespace braid::broker

@@ -81,7 +81,4 @@ PartitionState restored_partition_state(PartitionState state, std::int32_t margi
 BrokerIds original_replicas(const PartitionState& state);
 BrokerIds target_replicas(const PartitionState& state);
 
-/// Whether a stopping broker should keep running because it has yet to hand over this partition or leave its ISR.
-bool delays_shutdown(const PartitionState& state, BrokerId broker, const BrokerStatuses& brokers);
-
 }  // namespace braid::broker

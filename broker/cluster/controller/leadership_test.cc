@@ -6,6 +6,8 @@
 #include <cstdint>
 #include <map>
 
+#include "broker/cluster/controller/shutdown_rules.h"
+
 namespace braid::broker::leadership_test {
 
 using Kind = ReplicaProposal::Kind;
@@ -138,6 +140,32 @@ TEST(Leadership, ARefusedLeaderAndItsFollowersLoseDespiteTheirHigherEpochs) {
   EXPECT_EQ(cluster.state.leader, 3);
   EXPECT_EQ(cluster.state.recovering, (BrokerIds{1, 2}));
   EXPECT_EQ(cluster.election, ElectionKind::kLastResort);
+}
+
+TEST(Leadership, AStoppingFollowerKeepsTheIsrAtItsMinimumWhileAnotherReplicaCanJoin) {
+  for (const bool joins : {true, false}) {
+    Fixture cluster(ReplicationMode::kSync);
+    cluster.propose(Kind::kChangeIsr, 1, {1, 2});
+    cluster.brokers[2].stopping = true;
+    cluster.reconcile();
+    EXPECT_EQ(cluster.state.isr, (BrokerIds{1, 2}));
+    EXPECT_FALSE(request_hand_over(cluster.state, 2, cluster.policy, cluster));
+    if (joins) cluster.propose(Kind::kChangeIsr, 1, {1, 2, 3});
+    if (!joins) cluster.set_alive(3, false);
+    EXPECT_EQ(cluster.state.isr, (joins ? BrokerIds{1, 3} : BrokerIds{1}));
+  }
+}
+
+TEST(Leadership, ARestartIsUnsafeOnlyIfWaitingForAnotherReplicaWouldHelp) {
+  Fixture cluster(ReplicationMode::kSync);
+  EXPECT_FALSE(restart_stops_writes(cluster.state, 1, cluster));
+  cluster.brokers[3].stopping = true;
+  EXPECT_TRUE(restart_stops_writes(cluster.state, 1, cluster));
+  cluster.reconcile();
+  EXPECT_TRUE(restart_stops_writes(cluster.state, 2, cluster));
+  EXPECT_FALSE(restart_stops_writes(cluster.state, 3, cluster));
+  cluster.state.min_isr = 3;
+  EXPECT_FALSE(restart_stops_writes(cluster.state, 2, cluster));
 }
 
 TEST(Leadership, AStoppingLeaderIsNeededUntilItHasDrained) {

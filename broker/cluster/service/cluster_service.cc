@@ -231,7 +231,7 @@ void ClusterService::report_to_lease_guard() {
   lease_guard_.report({wants_lease() ? leases_.id() : 0, renewed_at_, lane_.clock().now()});
 }
 
-void ClusterService::report_disk(DiskState disk) {
+void ClusterService::report_disk(DiskState disk, bool is_shared) {
   const auto image = metadata_.image();
   const bool cannot_write = disk == DiskState::kHung || disk == DiskState::kUnwritable ||
                             backend_.error() == make_error_code(storage::StorageErrc::disk_full);
@@ -245,7 +245,7 @@ void ClusterService::report_disk(DiskState disk) {
     work_.fire();
   }
   const bool has_peers = holders_.size() > holders_.count(own_.id);
-  const bool withdraws = cannot_write && (withdrawing_ || (has_peers && !is_irreplaceable(*image)));
+  const bool withdraws = cannot_write && (withdrawing_ || (has_peers && !is_shared && !is_irreplaceable(*image)));
   if (std::exchange(withdrawing_, withdraws) != withdraws) {
     log(withdraws ? LogLevel::kWarning : LogLevel::kInfo, "cluster",
         withdraws ? "the disk accepts no writes; giving up the lease and closing all connections"
@@ -332,6 +332,16 @@ std::vector<std::string_view> ClusterService::unready_reasons(const std::functio
   caught_up_ = caught_up_ || (!withdrawn_ && !has_lagging_replica(*image, is_full));
   if (!caught_up_) reasons.emplace_back("replicas are catching up");
   return reasons;
+}
+
+std::vector<std::string_view> ClusterService::restart_risks() const {
+  std::vector<std::string_view> risks;
+  const AppliedMetadata& applied = metadata_.applied();
+  if (!applied.backend_available() || !applied.etcd_alarm().empty())
+    risks.emplace_back("etcd is unavailable, so the broker could neither hand over nor start again");
+  if (is_needed_for_writes(*metadata_.image()))
+    risks.emplace_back("a partition would have too few in-sync replicas until another broker has caught up");
+  return risks;
 }
 
 asio::awaitable<void> ClusterService::hand_over(std::chrono::milliseconds timeout) {

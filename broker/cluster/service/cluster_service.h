@@ -37,10 +37,13 @@ class ClusterService {
   void peer_down(BrokerId broker, BrokerEpoch peer_epoch);
   /// `is_full` says whether a local replica is in a full data directory.
   std::vector<std::string_view> unready_reasons(const std::function<bool(const ReplicaKey&)>& is_full);
+  /// Why this broker should not be restarted now.
+  std::vector<std::string_view> restart_risks() const;
 
   /// Call it periodically once registered. A broker with a full disk hands over its partitions and leaves the ISRs as
   /// if it were stopping. One that cannot write at all cannot hand over either, and withdraws: it gives up its lease.
-  void report_disk(DiskState disk);
+  /// `is_shared` keeps it from beginning to withdraw, because the disks of the other brokers do not work either.
+  void report_disk(DiskState disk, bool is_shared);
   /// `silent` are the live brokers that this one does not hear, and `isolated` says that it hears none.
   void report_peers(BrokerIds silent, bool isolated);
   /// See BrokerStatus::impaired.

@@ -2,7 +2,7 @@
 
 #include <functional>
 
-#include "broker/cluster/controller/leadership.h"
+#include "broker/cluster/controller/shutdown_rules.h"
 
 namespace braid::broker {
 namespace {
@@ -37,6 +37,11 @@ BrokerStatus status_of_new_process(const ClusterImage& cluster, const BrokerRegi
 bool has_handed_over(const MetadataImage& image) {
   const auto waits = [&](const PartitionState& state) { return delays_shutdown(state, image.node_id, *image.cluster); };
   return image.cluster->status(image.node_id).stopping && !any_local_replica(image, waits);
+}
+
+bool is_needed_for_writes(const MetadataImage& image) {
+  return any_local_replica(
+      image, [&](const PartitionState& state) { return restart_stops_writes(state, image.node_id, *image.cluster); });
 }
 
 bool is_irreplaceable(const MetadataImage& image) {

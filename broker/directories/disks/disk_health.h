@@ -34,6 +34,8 @@ class DiskHealth {
   DiskState state() const;
   /// How long the log has been waiting for one system call, or a reader for one read.
   Duration stall() const { return std::max(stall_, previous_.read_stall); }
+  Duration write_stall() const { return stall_; }
+  bool has_hung_read() const { return is_read_hung(previous_); }
 
  private:
   /// Stays raised for a while after its cause has gone, and longer each time the cause returns.

@@ -21,6 +21,8 @@ class DiskMonitor {
 
   DiskState state() const { return health_.state(); }
   DiskHealth::Duration stall() const { return health_.stall(); }
+  DiskHealth::Duration write_stall() const { return health_.write_stall(); }
+  bool has_hung_read() const { return health_.has_hung_read(); }
 
  private:
   boost::asio::awaitable<void> run();

@@ -87,7 +87,7 @@ void FollowerMachine::report_to_leader(TrackedReplica& replica) {
     protocol::Instant due = term.reopen_at;
     if (!may_replace_in_place(replica.state, context_.self)) due += term.space_wait;
     if (context_.now < due) return context_.table.push(ReplicaTable::List::kTimed, replica);
-    term.reopen_due = false;
+    term.reopen_due = term.is_suspended = false;
     context_.host.send(leader, StreamReopen{replica.session(0)});
   }
   // This precedes the session's first acknowledgement, which would let the replica join the ISR.
@@ -108,16 +108,16 @@ void FollowerMachine::abandon_session(TrackedReplica& replica) {
 }
 
 void FollowerMachine::space_changed(TrackedReplica& replica) {
-  if (replica.is_full) return suspend_session(replica);
+  if (replica.is_full) return suspend_session(replica, kFullFollowerPollInterval);
   replica.term.reopen_at = {};
   context_.table.changed(replica);
 }
 
-void FollowerMachine::suspend_session(TrackedReplica& replica) {
+void FollowerMachine::suspend_session(TrackedReplica& replica, std::chrono::milliseconds pause) {
   TrackedReplica::Term& term = replica.term;
   if (std::exchange(term.session, 0) != 0) context_.host.send(replica.state.leader, StreamReopen{replica.session(0)});
-  term.reopen_due = true;
-  term.reopen_at = context_.now + kFullFollowerPollInterval;
+  term.reopen_due = term.is_suspended = true;
+  term.reopen_at = context_.now + pause;
   context_.table.changed(replica);
 }
 
@@ -133,9 +133,13 @@ protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const S
   const ReplicaLogView log = context_.logs.view(replica.key);
   TrackedReplica::Term& term = replica.term;
   if (term.objection == ReplicaProposal::Kind::kRefusal) return protocol::ok();
+  if (term.is_suspended) {
+    context_.table.changed(replica);  // the offer may have come with a new stream
+    return protocol::ok();
+  }
   if (replica.is_full && (term.reopen_due || !would_free_space(replica, open))) {
     term.session = 0;
-    suspend_session(replica);
+    suspend_session(replica, kFullFollowerPollInterval);
     return protocol::ok();
   }
   if (term.copy == Copy::kReceiving) {  // the copy outlasts a broken stream
@@ -284,8 +288,9 @@ void FollowerMachine::files_finished(TrackedReplica& replica, const ReplacedFrom
 
 protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const StreamAppend& append) {
   TrackedReplica::Term& term = replica.term;
-  if (replica.is_full) {
-    suspend_session(replica);
+  const bool is_copying = replica.is_copying(context_.self);
+  if (replica.is_full || (is_copying && !pacer_.admits(replica))) {
+    suspend_session(replica, replica.is_full ? kFullFollowerPollInterval : kSessionPause);
     return protocol::ok();
   }
   TRY_DO(require_fit(!term.reset_due && append.batch.base >= term.end && append.batch.epoch == term.log_epoch));
@@ -298,7 +303,11 @@ protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const S
   TRY(const storage::LogPosition position, context_.logs.append(replica.key, append.batch, replica.state.fsync));
   note_gap_before(append.batch.base, term);
   term.end = append.batch.end;
-  context_.table.await_write(replica, position);
+  // A replica that has caught up still has its copy in the queue. One that is out for being slow must be measured.
+  const bool is_shared =
+      has_broker(replica.state.isr, context_.self) || (!is_copying && context_.table.slow_latency_ms(replica) > 0);
+  context_.table.await_write(replica, position, is_shared ? append.batch.bytes.size() : 0);
+  if (is_copying) pacer_.appended(replica, position);
   return protocol::ok();
 }
 

@@ -1,7 +1,9 @@
 #pragma once
 
+#include <chrono>
 #include <optional>
 
+#include "broker/replication/machine/copy_pacer.h"
 #include "broker/replication/machine/replica_table.h"
 #include "protocol/base/result.h"
 
@@ -10,13 +12,16 @@ namespace braid::broker {
 /// Applies a leader's messages to the local log, and acknowledges what has become durable.
 class FollowerMachine {
  public:
-  explicit FollowerMachine(ReplicatorContext& context) : context_(context) {}
+  FollowerMachine(ReplicatorContext& context, CopyPacer& pacer) : context_(context), pacer_(pacer) {}
 
   /// Moves the high watermark over what has become durable, and sends what is due to the leader. Returns what the
   /// replica should propose.
   std::optional<ReplicaProposal::Kind> step(TrackedReplica& replica);
   /// Ends the session after an error. A new one is requested after a delay.
   void abandon_session(TrackedReplica& replica);
+  /// Ends the session at once, so that the leader stops sending and forgets what was acknowledged. The leader's next
+  /// offer is ignored, and another one is requested after the pause.
+  void suspend_session(TrackedReplica& replica, std::chrono::milliseconds pause);
   /// TrackedReplica::is_full has changed.
   void space_changed(TrackedReplica& replica);
   /// The replica may have any role by now.
@@ -35,9 +40,6 @@ class FollowerMachine {
 
  private:
   void report_to_leader(TrackedReplica& replica);
-  /// Ends the session at once, so that the leader stops sending and forgets what was acknowledged. The leader's next
-  /// offer is ignored, and another one is requested after a delay.
-  void suspend_session(TrackedReplica& replica);
   /// Whether a session would make a full replica delete records.
   bool would_free_space(const TrackedReplica& replica, const StreamOpen& open) const;
   /// Declines the session, and proposes this change instead.
@@ -60,6 +62,7 @@ class FollowerMachine {
   void request_fsync(TrackedReplica& replica);
 
   ReplicatorContext& context_;
+  CopyPacer& pacer_;
 };
 
 }  // namespace braid::broker

@@ -34,23 +34,31 @@ bool is_much_faster(const ReplicatorContext& context, const TrackedReplica& repl
   return kSlowLatencyFactor * latency_ms < slow_latency_of(context, replica, slow);
 }
 
-bool can_take_over(const PartitionState& state, const FollowerProgress& follower) {
-  return has_broker(state.isr, follower.broker) && is_verified(state, follower.broker) &&
-         !has_broker(state.removing, follower.broker) && follower.acked_start != kNoReplicaOffset;
+bool can_take_over(const ReplicatorContext& context, const PartitionState& state, const FollowerProgress& follower) {
+  return has_broker(state.isr, follower.broker) && !context.brokers.status(follower.broker).stopping &&
+         is_verified(state, follower.broker) && !has_broker(state.removing, follower.broker) &&
+         follower.acked_start != kNoReplicaOffset;
 }
 
 }  // namespace
 
 bool can_do_without(const ReplicatorContext& context, const TrackedReplica& replica, BrokerIds members, BrokerId slow) {
-  std::erase_if(members, [&](BrokerId id) { return id == slow || !is_much_faster(context, replica, id, slow); });
+  std::erase_if(members, [&](BrokerId id) {
+    return id == slow || context.brokers.status(id).stopping || !is_much_faster(context, replica, id, slow);
+  });
   return !has_broker(replica.state.adding, slow) && meets_isr_floor(replica.state, members);
 }
 
 // A reassignment or a change of the mode may wait for this very replica.
-bool keeps_out_slow_follower(const TrackedReplica& replica, const FollowerProgress& follower) {
+bool keeps_out_slow_follower(const ReplicatorContext& context, const TrackedReplica& replica,
+                             const FollowerProgress& follower) {
   const PartitionState& state = replica.state;
-  return follower.slow_latency_ms > 0 && state.phase != PartitionPhase::kReconfiguring &&
-         !has_broker(state.adding, follower.broker) && meets_isr_floor(state, state.isr);
+  if (follower.slow_latency_ms == 0 || state.phase == PartitionPhase::kReconfiguring ||
+      has_broker(state.adding, follower.broker))
+    return false;
+  BrokerIds staying = state.isr;
+  std::erase_if(staying, [&](BrokerId id) { return context.brokers.status(id).stopping; });
+  return meets_isr_floor(state, staying);
 }
 
 BrokerId better_leader(ReplicatorContext& context, TrackedReplica& replica) {
@@ -67,11 +75,13 @@ BrokerId better_leader(ReplicatorContext& context, TrackedReplica& replica) {
   for (const BrokerId broker : state.replicas) {
     const FollowerProgress* const follower = replica.find_follower(broker);
     const StreamStatus* const status = status_of(context, broker);
-    if (follower == nullptr || status == nullptr || !can_take_over(state, *follower)) continue;
+    if (follower == nullptr || status == nullptr || !can_take_over(context, state, *follower)) continue;
     // Reachability comes first in all cases, so that they never undo each other.
-    if (status->reaches_no_broker) continue;
-    if (is_unreachable) return broker;
-    if (lacks_route && status->unreachable_leaders < unreachable) return broker;
+    if (status->declines_leadership) continue;
+    if (is_unreachable || (lacks_route && status->unreachable_leaders < unreachable)) {
+      context.held_until = context.now + kRouteHoldDown * context.settings.silence_max;
+      return broker;
+    }
     if (is_slow && status->unreachable_leaders <= unreachable && is_much_faster(context, replica, broker, context.self))
       return broker;
   }

@@ -10,12 +10,13 @@ namespace braid::broker {
 /// `members` is the ISR as it would be otherwise.
 bool can_do_without(const ReplicatorContext& context, const TrackedReplica& replica, BrokerIds members, BrokerId slow);
 
-/// Whether a slow follower that is not in the ISR must stay out of it.
-bool keeps_out_slow_follower(const TrackedReplica& replica, const FollowerProgress& follower);
+/// Whether a slow follower that is not in the ISR must stay out of it. Members that are stopping do not count.
+bool keeps_out_slow_follower(const ReplicatorContext& context, const TrackedReplica& replica,
+                             const FollowerProgress& follower);
 
 /// The in-sync follower that should lead instead, because it is much faster, because requests fail between this broker
 /// and all others, or because the partition has a coordinator and the follower reaches more leaders. kNoBroker if there
-/// is none. Schedules the replica for the next tick if a peer's next status may change that.
+/// is none. Schedules the replica for the next tick if a peer's next status may change that, and begins the hold-down.
 BrokerId better_leader(ReplicatorContext& context, TrackedReplica& replica);
 
 }  // namespace braid::broker

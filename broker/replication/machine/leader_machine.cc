@@ -253,7 +253,7 @@ void LeaderMachine::review_isr(TrackedReplica& replica) {
   const auto belongs = [&](FollowerProgress& each) {
     if (has_broker(context_.contacts.lost(), each.broker)) return false;
     if (is_member(each)) return keeps_up(replica, each) && !is_too_slow(replica, each);
-    return !keeps_out_slow_follower(replica, each) && can_join(replica, each);
+    return !keeps_out_slow_follower(context_, replica, each) && can_join(replica, each);
   };
   const auto is_unverified = [&](const FollowerProgress& each) {
     return has_broker(replica.state.unverified, each.broker);
@@ -320,7 +320,11 @@ bool LeaderMachine::can_join(TrackedReplica& replica, FollowerProgress& follower
   // Elections in `majority` do not rely on the ISR, except that joining it ends a recovery.
   if (replica.state.mode == ReplicationMode::kMajority && !has_broker(replica.state.recovering, follower.broker))
     return true;
-  if (context_.now >= follower.awaited_until + kJoinWaitInterval) follower.awaited_until = context_.now + kJoinWaitMax;
+  const auto is_stopping = [&](BrokerId id) { return context_.brokers.status(id).stopping; };
+  const bool is_needed = std::ranges::any_of(replica.state.isr, is_stopping);
+  const std::chrono::milliseconds latency(is_needed ? follower.slow_latency_ms : 0);
+  if (context_.now >= follower.awaited_until + (is_needed ? kReplicaTick : kJoinWaitInterval))
+    follower.awaited_until = context_.now + kJoinWaitMax + kJoinWaitLatencies * latency;
   return false;
 }
 

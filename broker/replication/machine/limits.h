@@ -26,6 +26,8 @@ inline constexpr std::chrono::milliseconds kDrainLagTimeMax{5'000};
 /// watermark therefore waits for it, for at most kJoinWaitMax in each kJoinWaitInterval.
 inline constexpr std::chrono::milliseconds kJoinWaitMax{100};
 inline constexpr std::chrono::milliseconds kJoinWaitInterval{5'000};
+/// If a stopping member waits for the follower to replace it, the wait is longer by this multiple of its latency.
+inline constexpr int kJoinWaitLatencies = 3;
 
 /// An idle stream carries this many heartbeats within its timeout.
 inline constexpr int kHeartbeatsPerStreamTimeout = 4;
@@ -48,8 +50,6 @@ inline constexpr std::chrono::seconds kResignationInterval{60};
 /// election would cost clients more than it saves. A log that is already slow must get below half of either.
 inline constexpr std::chrono::milliseconds kSlowLatencyMin{250};
 inline constexpr int kSlowLatencyFactor = 4;
-/// The time that its bytes take at 100 MB/s is deducted first, so that a busy disk does not count as a slow one.
-inline constexpr std::chrono::nanoseconds kTransferTimePerByte{10};
 /// One pause of a disk is no reason to leave: it takes this many slow waits, or one less if they last twice as long.
 inline constexpr int kSlowWaitsMin = 3;
 /// The time in slow waits is forgotten this many times more slowly than it adds up.
@@ -64,6 +64,31 @@ inline constexpr int kSlowMemory = 200;
 inline constexpr int kSlowImpairmentDelay = 3;
 /// A broker reports its longest wait of one to two such periods. A report is valid for one.
 inline constexpr std::chrono::seconds kLatencyPeriod{3};
+
+/// A slow broker takes long to store metadata, so it gets this multiple of the usual time before it counts as outdated.
+inline constexpr int kSlowGraceFactor = 10;
+/// In multiples of ReplicatorSettings::silence_max: a broker that has handed over because of a broken link takes no
+/// leadership back for this long, since packet loss makes links fail and recover within seconds.
+inline constexpr int kRouteHoldDown = 10;
+
+/// In heartbeats: the time in which a stall reaches an idle peer, and the stall of its probe is reported back.
+inline constexpr int kStallReportHeartbeats = 5;
+/// In heartbeats: disks that have stalled together may recover this far apart.
+inline constexpr int kStallRecoveryHeartbeats = 2;
+
+/// Chunks of copies are queued at a log while it stores each within this, plus a little over twice the time for a chunk
+/// alone, which may have to wait for the fsync before its own. So a queue grows only where latency limits the disk.
+inline constexpr std::chrono::milliseconds kCopyWaitMax{50};
+inline constexpr double kCopyWaitFactor = 2.25;
+/// That many chunks fill replication's own share of the default write buffer.
+inline constexpr std::size_t kCopyWindowMax = 8;
+/// A chunk is acknowledged after this at the latest, because the peer's next one may be for other logs.
+inline constexpr std::chrono::seconds kChunkAckDelayMax{10};
+/// A stream may wait this long for a log that has no space, and for a fifth of the time in the long run. The replica
+/// then pauses, so that the other messages get through.
+inline constexpr std::chrono::milliseconds kStreamBlockMax{100};
+inline constexpr int kStreamBlockDecayDivisor = 4;
+inline constexpr std::chrono::milliseconds kSessionPause{200};
 
 /// A broker whose metadata may be outdated makes its clients reconnect after the first time, and then at intervals.
 /// The first few are short, because the other brokers may still be electing, and a client may need two attempts.

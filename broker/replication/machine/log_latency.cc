@@ -15,11 +15,16 @@ bool LogLatency::advance(const Sample& sample, Duration elapsed, const Peers& pe
   if (age_) *age_ += elapsed;
   const bool was_waiting = previous_.awaited > previous_.reached;
   const bool is_waiting_slowly = was_waiting && time_wait(sample, elapsed, peers.fastest);
-  if (was_waiting && sample.reached != previous_.reached) age_ = Duration{};
+  const bool is_long = was_waiting && is_slow(wait_, peers.fastest);
+  if (was_waiting && sample.reached != previous_.reached) {
+    age_ = Duration{};
+    was_long_ = is_long && sample.has_shared_bytes;
+  }
   if (sample.reached != previous_.reached) wait_ = counted_ = {};
   previous_ = sample;
   const std::chrono::milliseconds before = slow_;
-  judge(is_waiting_slowly, elapsed, peers, slow_time);
+  // A long wait that does not count is no sign of recovery either.
+  if (is_waiting_slowly || !is_long || before.count() == 0) judge(is_waiting_slowly, elapsed, peers, slow_time);
   return slow_ != before;
 }
 
@@ -28,8 +33,14 @@ std::optional<LogLatency::Duration> LogLatency::recent() const { return std::max
 bool LogLatency::time_wait(const Sample& sample, Duration elapsed, std::optional<Duration> fastest_peer) {
   wait_ += elapsed;
   peaks_.front() = std::max(peaks_.front().value_or(wait_), wait_);
-  const storage::LogPosition end = sample.reached != previous_.reached ? sample.reached : sample.awaited;
-  if (!is_slow(wait_ - (end.value - previous_.reached.value) * kTransferTimePerByte, fastest_peer)) return false;
+  if (!is_slow(std::chrono::duration_cast<Duration>(wait_ * sample.shared_part), fastest_peer)) {
+    // Only its end shows all that a wait has written.
+    if (sample.reached != previous_.reached && counted_ != Duration{}) {
+      slow_total_ -= std::min(slow_total_, counted_);
+      slow_waits_ = std::max(slow_waits_ - 1, 0);
+    }
+    return false;
+  }
   if (counted_ == Duration{}) slow_waits_ = std::min(slow_waits_ + 1, kSlowWaitsMin);
   slow_total_ += wait_ - counted_;
   counted_ = wait_;

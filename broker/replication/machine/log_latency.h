@@ -9,13 +9,16 @@
 namespace braid::broker {
 
 /// Times the waits for the writes or for the fsyncs of one log, and decides whether it is persistently much slower than
-/// that of another broker. A wait lasts until the log next advances, so it excludes the time spent in a queue.
+/// that of another broker. A wait lasts until the log next advances, so it excludes the time spent in a queue. It
+/// counts only in proportion to the bytes that other brokers write too, so a copy or a move never makes a log slow.
 class LogLatency {
  public:
   using Duration = std::chrono::nanoseconds;
   struct Sample {
     storage::LogPosition reached = {};
     storage::LogPosition awaited = {};  // above `reached` while something waits
+    double shared_part = 1;             // that proportion, for the wait that was in progress until this sample
+    bool has_shared_bytes = true;       // in the same wait
   };
 
   /// The lowest recent() of the other brokers.
@@ -34,6 +37,8 @@ class LogLatency {
   std::optional<Duration> age() const { return age_; }
   /// Zero unless the log is slow. It then keeps its value until the latency doubles.
   std::chrono::milliseconds slow() const { return slow_; }
+  /// Whether the log is not slow, but its last wait had shared bytes, and was slow if all of it counts.
+  bool may_be_slow() const { return was_long_ && slow_.count() == 0; }
 
  private:
   /// Returns whether the wait that was in progress is slow.
@@ -51,6 +56,7 @@ class LogLatency {
   int slow_waits_ = 0;  // in `slow_total_`, up to kSlowWaitsMin
   Duration normal_{0};  // how long the log has worked normally
   Duration hold_{0};
+  bool was_long_ = false;
   std::chrono::milliseconds slow_{0};
 };
 

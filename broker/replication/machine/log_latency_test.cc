@@ -14,16 +14,16 @@ using std::chrono::milliseconds;
 struct TimedLog {
   static constexpr milliseconds kTick = 10ms;
 
-  /// Writes `bytes` again and again. Returns how long it took until is_slow() changed, or `time` if it did not.
-  milliseconds run(milliseconds time, milliseconds wait, std::int64_t bytes = 100) {
+  /// Writes again and again. Returns how long it took until is_slow() changed, or `time` if it did not.
+  milliseconds run(milliseconds time, milliseconds wait, double shared_part = 1) {
     const bool was_slow = is_slow();
     for (milliseconds passed = kTick; passed < time; passed += kTick) {
       waited += kTick;
       if (waited >= wait) {
-        reached.value += bytes;
+        ++reached.value;
         waited = {};
       }
-      latency.advance({reached, storage::LogPosition{reached.value + bytes}}, kTick,
+      latency.advance({reached, storage::LogPosition{reached.value + 1}, shared_part}, kTick,
                       {peer, is_peer_active ? peer : std::nullopt}, 3s);
       if (is_slow() != was_slow) return passed;
     }
@@ -43,17 +43,17 @@ TEST(LogLatency, ALogIsSlowOnlyIfItsWaitsAreLongAndMuchLongerThanAPeers) {
     const char* name;
     milliseconds wait;
     std::optional<milliseconds> peer;
-    std::int64_t bytes;
+    double shared_part;
     bool is_slow;
   };
   for (const Case& each :
-       {Case{"fsyncs of 2 s", 2s, 10ms, 100, true}, Case{"fsyncs of 300 ms", 300ms, 10ms, 100, true},
-        Case{"fsyncs of 100 ms", 100ms, 1ms, 100, false}, Case{"a slow peer", 2s, 600ms, 100, false},
-        Case{"idle peers", 2s, std::nullopt, 100, false}, Case{"large writes", 600ms, 10ms, 60'000'000, false},
-        Case{"one hung fsync", 1h, 10ms, 100, false}}) {
+       {Case{"fsyncs of 2 s", 2s, 10ms, 1, true}, Case{"fsyncs of 300 ms", 300ms, 10ms, 1, true},
+        Case{"fsyncs of 100 ms", 100ms, 1ms, 1, false}, Case{"a slow peer", 2s, 600ms, 1, false},
+        Case{"idle peers", 2s, std::nullopt, 1, false}, Case{"mostly a copy", 2s, 10ms, 0.05, false},
+        Case{"half of it a copy", 2s, 10ms, 0.5, true}, Case{"one hung fsync", 1h, 10ms, 1, false}}) {
     TimedLog log;
     log.peer = each.peer;
-    EXPECT_EQ(log.run(60s, each.wait, each.bytes) < (each.is_slow ? 5s : 60s), each.is_slow) << each.name;
+    EXPECT_EQ(log.run(60s, each.wait, each.shared_part) < (each.is_slow ? 5s : 60s), each.is_slow) << each.name;
   }
 }
 
@@ -63,6 +63,16 @@ TEST(LogLatency, APeerThatWasFastOnlyEarlierMakesNoLogSlow) {
   EXPECT_EQ(log.run(10s, 2s), 10s);
   log.is_peer_active = true;
   EXPECT_LT(log.run(10s, 2s), 1s);
+}
+
+TEST(LogLatency, AWaitThatTurnsOutToHaveWrittenAMoveDoesNotCount) {
+  LogLatency latency;
+  for (std::int64_t position = 0; position < 20; ++position) {
+    const LogLatency::Sample waiting{storage::LogPosition{position}, storage::LogPosition{position + 1}};
+    latency.advance({waiting.reached, waiting.awaited, 0.01}, 10ms, {10ms, 10ms}, 3s);
+    latency.advance(waiting, 1s, {10ms, 10ms}, 3s);
+    ASSERT_EQ(latency.slow(), 0ms);
+  }
 }
 
 TEST(LogLatency, OccasionalPausesDoNotAddUp) {

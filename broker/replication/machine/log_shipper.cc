@@ -95,7 +95,7 @@ protocol::Instant LogShipper::flush() {
         next = std::min(next, due);
       }
     }
-    const auto is_written = [this](storage::LogPosition position) { return context_.table.is_written(position); };
+    const auto is_written = [this](storage::LogPosition end) { return context_.table.has_reached(end, false); };
     if (channel.stage == Channel::Stage::kPlanned && std::ranges::all_of(channel.readable_at, is_written))
       read_chunk(id.second, channel);
   }

@@ -19,7 +19,9 @@ void MetadataFreshness::replaced_in(std::int64_t version) {
   replaced_at_.reset();
 }
 
-bool MetadataFreshness::advance(protocol::Instant now, bool hears_majority, std::chrono::milliseconds grace) {
+bool MetadataFreshness::advance(protocol::Instant now, bool hears_majority, std::chrono::milliseconds grace,
+                                bool is_slow) {
+  if (is_slow) grace *= kSlowGraceFactor;
   const bool was_fenced = std::exchange(is_fenced_, fenced_version_ > version());
   const bool is_replaced = replaced_version_ > version();
   const bool lacks_etcd = membership_.lease_may_have_expired;
@@ -30,7 +32,7 @@ bool MetadataFreshness::advance(protocol::Instant now, bool hears_majority, std:
     state_ = Freshness::kOutdated;
   } else if (lacks_etcd && membership_.has_peers && !hears_majority) {
     state_ = Freshness::kUnknown;
-  } else if (lacks_etcd && is_replaced) {
+  } else if ((lacks_etcd || is_slow) && is_replaced) {
     state_ = Freshness::kAmended;
   }
   if (repels_clients()) schedule_reconnects(now, !repelled_clients);

@@ -10,7 +10,7 @@ namespace braid::broker {
 
 enum class Freshness : std::uint8_t {
   kCurrent,   // nothing suggests that other brokers have newer metadata
-  kAmended,   // it has lost etcd but is not fenced, and peers have reported who leads in its place
+  kAmended,   // it is not fenced, but has lost etcd or is slow; peers have reported who leads in its place
   kUnknown,   // this broker hears neither etcd nor enough other brokers
   kOutdated,  // another broker has reported that this one was fenced or replaced
 };
@@ -34,8 +34,8 @@ class MetadataFreshness {
   /// metadata does, so the metadata counts as outdated only after a grace period. Without a lease it does not: this
   /// broker is then about to be fenced, unless etcd is down for all brokers.
   void replaced_in(std::int64_t version);
-  /// Returns whether state() or is_fenced() has changed.
-  bool advance(protocol::Instant now, bool hears_majority, std::chrono::milliseconds grace);
+  /// Returns whether state() or is_fenced() has changed. With `is_slow`, the metadata is known to lag behind the news.
+  bool advance(protocol::Instant now, bool hears_majority, std::chrono::milliseconds grace, bool is_slow);
 
   std::int64_t version() const { return membership_.metadata_version; }
   Freshness state() const { return state_; }

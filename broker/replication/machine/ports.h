@@ -27,6 +27,7 @@ struct ReplicatorSettings {
   std::int64_t follower_bytes_per_second = 0;        // follower.replication.throttled.rate; 0: unlimited
   std::size_t unsent_bytes_max = 16 << 20;           // above it, a slow peer is served from the log instead
   std::size_t chunk_bytes_max = 2 << 20;             // the most catch-up traffic of a class ahead of a live batch
+  std::int64_t minor_bytes = 64 << 10;               // so few bytes, whatever they are, excuse no slow wait
 };
 
 struct CatchUpRange {
@@ -155,6 +156,9 @@ class ReplicatorHost {
   virtual bool hosts_coordinator(const ReplicaKey& key) const = 0;
   /// Whether the broker leads any partition of the cluster.
   virtual bool leads_partitions(BrokerId broker) const = 0;
+  /// Writes and fsyncs something on the metadata directory's disk. Always leads to a later call of
+  /// Replicator::probe_finished().
+  virtual void probe_disk() = 0;
   /// These two may call Replicator::appended() and trimmed().
   virtual void role_changed(const ReplicaKey& key, const ReplicaDuty& duty) = 0;
   virtual void watermarks_changed(const ReplicaKey& key, const ReplicaWatermarks& watermarks) = 0;

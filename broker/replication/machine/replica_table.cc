@@ -4,6 +4,7 @@
 #include <bit>
 #include <chrono>
 #include <cstdint>
+#include <iterator>
 #include <optional>
 
 namespace braid::broker {
@@ -11,12 +12,16 @@ namespace {
 
 std::uint8_t bit_of(ReplicaTable::List list) { return static_cast<std::uint8_t>(1U << static_cast<unsigned>(list)); }
 
+}  // namespace
+
 std::int32_t to_latency_ms(std::optional<std::chrono::nanoseconds> latency) {
   if (!latency) return -1;
   return static_cast<std::int32_t>(std::min<std::int64_t>(*latency / std::chrono::milliseconds(1), INT32_MAX));
 }
 
-}  // namespace
+std::int32_t lower_age_ms(std::int32_t first_ms, std::int32_t second_ms) {
+  return first_ms < 0 || second_ms < 0 ? std::max(first_ms, second_ms) : std::min(first_ms, second_ms);
+}
 
 std::size_t ReplicaTable::KeyHash::operator()(const ReplicaKey& key) const noexcept {
   const auto halves = std::bit_cast<std::array<std::uint64_t, 2>>(key.topic.bytes);  // topic ids are random
@@ -70,21 +75,34 @@ ReplicaTable::LogWaits& ReplicaTable::log_of(storage::LogPosition position) {
     // A log that is opened at position 0 reports no progress until its first write.
     const storage::LogPosition start = position_in_log(logs_.size(), {});
     LogWaits& log = logs_.emplace_back();
-    log.writes.reached = log.fsyncs.reached = start;
+    log.writes.reached = log.fsyncs.reached = log.writes.timed = log.fsyncs.timed = start;
   }
   return logs_[number];
 }
 
-void ReplicaTable::await_write(TrackedReplica& replica, storage::LogPosition position) {
+void ReplicaTable::await_write(TrackedReplica& replica, storage::LogPosition position, std::size_t shared_bytes) {
   replica.log_number = static_cast<std::uint8_t>(log_number_of(position));
-  WaitQueue& queue = replica.state.fsync ? log_of(position).fsyncs : log_of(position).writes;
-  queue.waits.push_back({replica.key, false, replica.term.generation, replica.term.end, position});
+  LogWaits& log = log_of(position);
+  log.shared_bytes += static_cast<std::int64_t>(shared_bytes);
+  WaitQueue& queue = replica.state.fsync ? log.fsyncs : log.writes;
+  queue.waits.push_back({replica.key, false, replica.term.generation, replica.term.end, position, log.shared_bytes});
 }
 
 void ReplicaTable::await_fsync(TrackedReplica& replica, storage::LogPosition position, bool completes_term) {
   replica.log_number = static_cast<std::uint8_t>(log_number_of(position));
-  log_of(position).fsyncs.waits.push_back(
-      {replica.key, completes_term, replica.term.generation, replica.term.end, position});
+  LogWaits& log = log_of(position);
+  log.fsyncs.waits.push_back(
+      {replica.key, completes_term, replica.term.generation, replica.term.end, position, log.shared_bytes});
+}
+
+bool ReplicaTable::has_reached(storage::LogPosition position, bool fsync) {
+  const LogWaits& log = log_of(position);
+  return position <= (fsync ? log.fsyncs : log.writes).reached;
+}
+
+bool ReplicaTable::may_be_slow(storage::LogPosition position, bool fsync) {
+  const LogWaits& log = log_of(position);
+  return (fsync ? log.fsyncs : log.writes).latency.may_be_slow();
 }
 
 void ReplicaTable::progressed(storage::LogPosition written, storage::LogPosition synced) {
@@ -94,12 +112,29 @@ void ReplicaTable::progressed(storage::LogPosition written, storage::LogPosition
   log.fsyncs.reached = synced;
 }
 
+LogLatency::Sample ReplicaTable::WaitQueue::sample(std::int64_t minor_bytes) {
+  const storage::LogPosition awaited = waits.empty() ? reached : waits.back().position;
+  const bool has_ended = reached != timed;
+  const storage::LogPosition end = has_ended ? reached : awaited;
+  const auto later = has_ended ? std::ranges::upper_bound(waits, end, {}, &Wait::position) : waits.end();
+  const std::int64_t end_shared_bytes = later == waits.begin() ? timed_shared_bytes : std::prev(later)->shared_bytes;
+  const std::int64_t shared_bytes = end_shared_bytes - timed_shared_bytes;
+  const std::int64_t bytes = end.value - timed.value;
+  const std::int64_t counted_bytes = shared_bytes + minor_bytes;
+  if (has_ended) {
+    timed = reached;
+    timed_shared_bytes = end_shared_bytes;
+  }
+  return {reached, awaited,
+          bytes <= counted_bytes ? 1 : static_cast<double>(counted_bytes) / static_cast<double>(bytes),
+          shared_bytes > 0};
+}
+
 bool ReplicaTable::time_waits(std::chrono::nanoseconds elapsed, const LogLatency::Peers& writes,
-                              const LogLatency::Peers& fsyncs, std::chrono::milliseconds slow_time) {
+                              const LogLatency::Peers& fsyncs, const ReplicatorSettings& settings) {
   bool changed = false;
   const auto time_queue = [&](WaitQueue& queue, const LogLatency::Peers& peers) {
-    const LogLatency::Sample sample{queue.reached, queue.waits.empty() ? queue.reached : queue.waits.back().position};
-    if (queue.latency.advance(sample, elapsed, peers, slow_time)) changed = true;
+    if (queue.latency.advance(queue.sample(settings.minor_bytes), elapsed, peers, settings.slow_time)) changed = true;
   };
   for (LogWaits& log : logs_) {
     time_queue(log.writes, writes);
@@ -110,14 +145,11 @@ bool ReplicaTable::time_waits(std::chrono::nanoseconds elapsed, const LogLatency
 
 DiskLatencies ReplicaTable::latencies() const {
   DiskLatencies slowest;
-  const auto lower = [](std::int32_t& lowest_ms, std::int32_t age_ms) {
-    if (age_ms >= 0 && (lowest_ms < 0 || age_ms < lowest_ms)) lowest_ms = age_ms;
-  };
   for (const LogWaits& log : logs_) {
     slowest.write_ms = std::max(slowest.write_ms, to_latency_ms(log.writes.latency.recent()));
     slowest.fsync_ms = std::max(slowest.fsync_ms, to_latency_ms(log.fsyncs.latency.recent()));
-    lower(slowest.write_age_ms, to_latency_ms(log.writes.latency.age()));
-    lower(slowest.fsync_age_ms, to_latency_ms(log.fsyncs.latency.age()));
+    slowest.write_age_ms = lower_age_ms(slowest.write_age_ms, to_latency_ms(log.writes.latency.age()));
+    slowest.fsync_age_ms = lower_age_ms(slowest.fsync_age_ms, to_latency_ms(log.fsyncs.latency.age()));
   }
   return slowest;
 }

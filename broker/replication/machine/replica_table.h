@@ -19,6 +19,10 @@
 
 namespace braid::broker {
 
+/// A time as in DiskLatencies, and the lower of two such ages.
+std::int32_t to_latency_ms(std::optional<std::chrono::nanoseconds> latency);
+std::int32_t lower_age_ms(std::int32_t first_ms, std::int32_t second_ms);
+
 /// A broker's replicas, and what each of them is waiting for. An idle replica is in no list and costs no time.
 class ReplicaTable {
  public:
@@ -51,17 +55,22 @@ class ReplicaTable {
   /// From now on only the waits that follow make the replica durable.
   void forget_durability(TrackedReplica& replica);
   /// Raises `durable_end` to the replica's current end once the log is as durable as the partition requires.
-  void await_write(TrackedReplica& replica, storage::LogPosition position);
+  /// `shared_bytes` is the size of the batch if other brokers are writing it too, and otherwise 0.
+  void await_write(TrackedReplica& replica, storage::LogPosition position, std::size_t shared_bytes);
   /// The same once the log is fsynced. It then also sets `synced` if `completes_term` is true.
   void await_fsync(TrackedReplica& replica, storage::LogPosition position, bool completes_term);
   void progressed(storage::LogPosition written, storage::LogPosition synced);
   /// Ends the waits whose positions were reached.
   void release_waits();
-  bool is_written(storage::LogPosition position) { return position <= log_of(position).writes.reached; }
+  /// Whether the log is written, or with `fsync` fsynced, up to the position.
+  bool has_reached(storage::LogPosition position, bool fsync);
+  /// LogLatency::may_be_slow() for the same waits.
+  bool may_be_slow(storage::LogPosition position, bool fsync);
+  bool has_several_logs() const { return logs_.size() > 1; }
 
   /// Times the waits of each log. Returns whether a log has become slow or slower, or has recovered.
   bool time_waits(std::chrono::nanoseconds elapsed, const LogLatency::Peers& writes, const LogLatency::Peers& fsyncs,
-                  std::chrono::milliseconds slow_time);
+                  const ReplicatorSettings& settings);
   /// The longest waits of all logs, and the latest.
   DiskLatencies latencies() const;
   bool has_slow_log() const;
@@ -75,16 +84,23 @@ class ReplicaTable {
     std::uint64_t generation = 0;
     storage::Offset end;
     storage::LogPosition position;
+    std::int64_t shared_bytes = 0;  // LogWaits::shared_bytes up to `position`
   };
   struct WaitQueue {
     std::deque<Wait> waits;  // bounded by the log's own limit on writes in progress
     storage::LogPosition reached;
     LogLatency latency;
+    storage::LogPosition timed;  // where the wait that is being timed began, and the shared bytes up to there
+    std::int64_t timed_shared_bytes = 0;
+
+    /// Describes the wait that is being timed, and begins the next one if it has ended.
+    LogLatency::Sample sample(std::int64_t minor_bytes);
   };
 
   struct LogWaits {
     WaitQueue writes;
     WaitQueue fsyncs;
+    std::int64_t shared_bytes = 0;  // of all batches so far
   };
 
   LogWaits& log_of(storage::LogPosition position);
@@ -103,7 +119,9 @@ struct ReplicatorContext {
     bool heard = true;  // since the last flush
     protocol::Instant heard_at = {};
     protocol::Instant heartbeat_at = {};
-    bool chunk_ack_due = false;  // it is held back by the follower throttle
+    bool is_blocked = false;                // its latest message waits for space in a log
+    bool was_blocked = false;               // at the last flush
+    std::chrono::nanoseconds blocked = {};  // see kStreamBlockMax
     std::optional<StreamStatus> status = {};
     protocol::Instant status_at = {};
   };
@@ -119,7 +137,8 @@ struct ReplicatorContext {
   std::map<BrokerId, Peer> peers = {};  // those with a stream
   PeerContacts contacts = {};
   MetadataFreshness freshness = {};
-  protocol::Instant now = {};  // of the latest flush
+  protocol::Instant now = {};         // of the latest flush
+  protocol::Instant held_until = {};  // see kRouteHoldDown
 
   std::chrono::milliseconds heartbeat_interval() const {
     const auto timeout = std::min(settings.stream_timeout, settings.silence_max);

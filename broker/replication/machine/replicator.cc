@@ -5,13 +5,14 @@
 #include <utility>
 #include <variant>
 
-#include "broker/replication/machine/catch_up_throttle.h"
+#include "broker/replication/machine/copy_pacer.h"
 #include "broker/replication/machine/follower_machine.h"
 #include "broker/replication/machine/leader_machine.h"
 #include "broker/replication/machine/limits.h"
 #include "broker/replication/machine/log_shipper.h"
 #include "broker/replication/machine/offset_order.h"
 #include "broker/replication/machine/replica_table.h"
+#include "broker/replication/machine/stall_watch.h"
 #include "broker/replication/machine/status_exchange.h"
 #include "broker/replication/protocol/recovery_rules.h"
 #include "protocol/base/check.h"
@@ -27,9 +28,10 @@ struct Replicator::Parts {
   ReplicatorContext context;
   LogShipper shipper{context};
   LeaderMachine leader{context, shipper};
-  FollowerMachine follower{context};
-  StatusExchange statuses{context};
-  CatchUpThrottle follower_throttle = {};
+  CopyPacer pacer{context};
+  FollowerMachine follower{context, pacer};
+  StallWatch stalls{context};
+  StatusExchange statuses{context, stalls};
   protocol::Instant tick_at = {};
   std::uint64_t report_count = 0;
 
@@ -135,6 +137,7 @@ struct Replicator::Parts {
 
   void end_sessions(BrokerId peer) {
     shipper.disconnected(peer);
+    pacer.disconnected(peer);
     for (auto& [key, replica] : context.table.all()) {
       leader.close_session(replica, peer);
       if (replica.state.leader != peer) continue;
@@ -149,9 +152,8 @@ struct Replicator::Parts {
     if (!context.brokers.has_feature(FeatureLevel::kFaultRecovery))  // an earlier release sends fewer heartbeats
       silence_max += context.settings.stream_timeout / kHeartbeatsPerStreamTimeout;
     const bool contacts_changed = context.contacts.advance(context.now, silence_max, context.brokers);
-    // With a slow disk, the metadata that a peer has announced is seconds away.
-    const std::chrono::milliseconds grace = statuses.is_slow() ? std::chrono::milliseconds(0) : silence_max;
-    if (context.freshness.advance(context.now, context.contacts.hears_majority(), grace) || contacts_changed) {
+    const bool hears_majority = context.contacts.hears_majority();
+    if (context.freshness.advance(context.now, hears_majority, silence_max, statuses.is_slow()) || contacts_changed) {
       for (auto& [key, replica] : context.table.all()) {
         if (replica.state.leader != context.self) continue;
         take_up_duty(replica);
@@ -161,8 +163,8 @@ struct Replicator::Parts {
     return context.contacts.empty() ? protocol::Instant::max() : context.now + context.heartbeat_interval();
   }
 
-  /// Handles heartbeats, timeouts and the follower throttle, and returns when the next of them is due.
-  protocol::Instant tend_streams() {
+  /// Handles heartbeats and timeouts, and returns when the next of them is due.
+  protocol::Instant tend_streams(std::chrono::nanoseconds elapsed) {
     const protocol::Instant now = context.now;
     protocol::Instant next = now + context.settings.stream_timeout;
     BrokerIds silent;
@@ -174,14 +176,10 @@ struct Replicator::Parts {
         peer.heartbeat_at = now + context.heartbeat_interval();
       }
       next = std::min(next, peer.heartbeat_at);
-      if (!peer.chunk_ack_due) continue;
-      const protocol::Instant due = follower_throttle.ready_at(now, context.settings.follower_bytes_per_second);
-      peer.chunk_ack_due = due > now;
-      if (peer.chunk_ack_due) {
-        next = std::min(next, due);
-      } else {
-        context.host.send(id, StreamChunkAck{CatchUpClass::kThrottled});
-      }
+      peer.blocked += std::exchange(peer.was_blocked, peer.is_blocked) ? elapsed : -elapsed / kStreamBlockDecayDivisor;
+      peer.blocked = std::clamp<std::chrono::nanoseconds>(peer.blocked, {}, 2 * kStreamBlockMax);
+      if (peer.is_blocked && peer.blocked < kStreamBlockMax)
+        next = std::min(next, now + kStreamBlockMax - peer.blocked);
     }
     for (const BrokerId id : silent) {
       context.peers.erase(id);
@@ -215,12 +213,7 @@ struct Replicator::Parts {
   }
 
   bool receive(BrokerId peer, const StreamChunkEnd& chunk) {
-    if (chunk.throttled_bytes > 0) {
-      follower_throttle.charge(chunk.throttled_bytes);
-      context.peers.at(peer).chunk_ack_due = true;
-    } else {
-      context.host.send(peer, StreamChunkAck{chunk.traffic});
-    }
+    pacer.chunk_ended(peer, chunk);
     return true;
   }
 
@@ -253,10 +246,19 @@ struct Replicator::Parts {
       const protocol::Result<void> applied = follower.receive(*replica, message);
       check_follower_order(*replica);
       if (applied.has_value()) return true;
-      if (applied.error() == storage::StorageErrc::not_yet) return false;
+      if (applied.error() == storage::StorageErrc::not_yet) return !blocks_stream(*replica);
       follower.abandon_session(*replica);
     }
     return true;
+  }
+
+  /// Pauses the replica if its stream may not wait for it. With a single log, waiting for a member of the ISR holds up
+  /// nothing that could have been stored.
+  bool blocks_stream(TrackedReplica& replica) {
+    if (context.peers.at(replica.state.leader).blocked < kStreamBlockMax) return true;
+    if (has_broker(replica.state.isr, context.self) && !context.table.has_several_logs()) return true;
+    follower.suspend_session(replica, kSessionPause);
+    return false;
   }
 
   /// The proposal that the replica's leader has asked it to commit, if any.
@@ -284,10 +286,13 @@ void Replicator::configure(const ReplicatorSettings& settings) { parts_->context
 
 protocol::Instant Replicator::flush(protocol::Instant now) {
   ReplicaTable& table = parts_->context.table;
-  parts_->context.now = now;
-  parts_->statuses.compare_disks();
-  protocol::Instant next = parts_->tend_streams();
-  next = std::min(next, parts_->review_contacts());
+  // While this process was paused, its disk's threads were too.
+  const auto elapsed =
+      std::min<std::chrono::nanoseconds>(now - std::exchange(parts_->context.now, now), 2 * kHeartbeatIntervalMax);
+  parts_->statuses.compare_disks(elapsed);
+  parts_->stalls.advance(elapsed);
+  protocol::Instant next = parts_->tend_streams(elapsed);
+  next = std::min({next, parts_->pacer.flush(), parts_->review_contacts()});
   if (now >= parts_->tick_at) {
     table.wake(Parts::List::kTimed, kReplicasPerTickMax);
     parts_->tick_at = now + kReplicaTick;
@@ -387,7 +392,8 @@ bool Replicator::receive(BrokerId peer, const StreamMessage& message) {
   if (stream == parts_->context.peers.end()) return true;
   stream->second.heard = true;
   parts_->context.contacts.heard(peer);
-  return std::visit([&](const auto& each) { return parts_->receive(peer, each); }, message);
+  stream->second.is_blocked = !std::visit([&](const auto& each) { return parts_->receive(peer, each); }, message);
+  return !stream->second.is_blocked;
 }
 
 void Replicator::probed(BrokerId peer, bool responded) { parts_->context.contacts.probed(peer, responded); }
@@ -398,7 +404,7 @@ void Replicator::appended(const ReplicaKey& key, const ReplicaBatch& batch, stor
   protocol::check(replica != nullptr && replica->duty.writable, "only a writable leader appends");
   protocol::check(batch.base == replica->term.end, "every append of a leader is reported");
   replica->term.end = batch.end;
-  table.await_write(*replica, position);
+  table.await_write(*replica, position, replica->state.isr.size() > 1 ? batch.bytes.size() : 0);
   parts_->shipper.appended(*replica, batch, position);
 }
 
@@ -409,6 +415,10 @@ void Replicator::trimmed(const ReplicaKey& key) {
 void Replicator::progressed(storage::LogPosition written, storage::LogPosition synced) {
   parts_->context.table.progressed(written, synced);
 }
+
+void Replicator::report_stall(std::chrono::nanoseconds stall) { parts_->stalls.report(stall); }
+
+void Replicator::probe_finished() { parts_->stalls.probe_finished(); }
 
 void Replicator::read_finished(std::uint64_t read_id, std::span<const CatchUpBatches> results) {
   parts_->shipper.read_finished(read_id, results);
@@ -442,8 +452,8 @@ void Replicator::request_purge(const ReplicaKey& key, storage::Offset end) {
 ReplicatorHealth Replicator::health() const {
   const MetadataFreshness& freshness = parts_->context.freshness;
   const StatusExchange& statuses = parts_->statuses;
-  return {freshness.state(),      freshness.reconnect_count(), statuses.is_slow(),
-          statuses.is_impaired(), parts_->report_count,        statuses.presumed_dead()};
+  return {freshness.state(),    freshness.reconnect_count(), statuses.is_slow(),           statuses.is_impaired(),
+          parts_->report_count, statuses.presumed_dead(),    parts_->stalls.stalls_alone()};
 }
 
 std::vector<ReportedLeader> Replicator::reported_leaders() const {

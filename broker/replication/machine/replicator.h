@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -22,6 +23,7 @@ struct ReplicatorHealth {
   bool is_impaired = false;           // see BrokerStatus::impaired
   std::uint64_t report_count = 0;     // rises when Replicator::reported_leaders() gains or changes an entry
   BrokerIds presumed_dead = {};       // they are not fenced yet, but no broker hears them
+  bool stalls_alone = false;          // its disk is stalled, and that of some other broker may be working
 };
 
 /// Who leads a partition in place of this broker, according to a peer's newer metadata.
@@ -67,7 +69,8 @@ class Replicator {
   /// The peer's StreamHello arrived. This replaces an earlier stream, from which nothing more may be delivered.
   void connected(BrokerId peer, BrokerEpoch epoch);
   void disconnected(BrokerId peer);
-  /// Returns false if the log has no space yet: deliver the same message again when it has progressed.
+  /// Returns false if the log has no space yet: deliver the same message again when it has progressed. A replica that
+  /// would hold up others in this way pauses its session instead.
   [[nodiscard]] bool receive(BrokerId peer, const StreamMessage& message);
   /// Reports periodically whether the peer responds to a request outside the stream, as coordinators need it to.
   void probed(BrokerId peer, bool responded);
@@ -79,6 +82,11 @@ class Replicator {
   /// The start of a leader's log has moved. It must not pass the high watermark.
   void trimmed(const ReplicaKey& key);
   void progressed(storage::LogPosition written, storage::LogPosition synced);
+  /// How long the metadata directory's log has been waiting for one system call. Call it periodically, and with 0 once
+  /// the wait has ended.
+  void report_stall(std::chrono::nanoseconds stall);
+  /// Ends ReplicatorHost::probe_disk(), also after an error.
+  void probe_finished();
   /// There is one result for each range.
   void read_finished(std::uint64_t read_id, std::span<const CatchUpBatches> results);
   /// Ends an install or a set_aside() of ReplicaFiles. The log's changes are fsynced.

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
-#include <utility>
 
 #include "broker/replication/machine/limits.h"
 
@@ -17,10 +16,10 @@ void StatusExchange::send_heartbeat(BrokerId peer) const {
   // A busy stream gets it too. The stream's timeout bounds how many of them can queue.
   const auto leads = [&](BrokerId id) { return context_.host.leads_partitions(id); };
   const auto unreachable = static_cast<std::int32_t>(std::ranges::count_if(context_.contacts.unreachable(), leads));
-  context_.host.send(
-      peer, StreamStatus{context_.freshness.version(), !context_.brokers.status(peer).alive, context_.table.latencies(),
-                         unreachable, context_.contacts.cannot_call(peer), context_.contacts.reaches_no_broker(),
-                         context_.contacts.overdue(context_.heartbeat_interval())});
+  const bool declines = context_.contacts.reaches_no_broker() || context_.now < context_.held_until;
+  context_.host.send(peer, StreamStatus{context_.freshness.version(), !context_.brokers.status(peer).alive,
+                                        stalls_.latencies(), unreachable, context_.contacts.cannot_call(peer), declines,
+                                        context_.contacts.overdue(context_.heartbeat_interval())});
 }
 
 void StatusExchange::receive(BrokerId peer, const StreamStatus& status) {
@@ -43,12 +42,8 @@ void StatusExchange::announce_hand_over(const TrackedReplica& replica) const {
     context_.host.send(state.leader, StreamHandOver{replica.session(replica.term.session), state.partition_epoch});
 }
 
-void StatusExchange::compare_disks() {
-  // While this process was paused, its disk's threads were too.
-  const auto elapsed = std::min<std::chrono::nanoseconds>(context_.now - std::exchange(compared_at_, context_.now),
-                                                          2 * kHeartbeatIntervalMax);
-  if (!context_.table.time_waits(elapsed, peer_latencies(false), peer_latencies(true), context_.settings.slow_time))
-    return;
+void StatusExchange::compare_disks(std::chrono::nanoseconds elapsed) {
+  if (!context_.table.time_waits(elapsed, peer_latencies(false), peer_latencies(true), context_.settings)) return;
   slow_since_ = context_.table.has_slow_log() ? std::optional(slow_since_.value_or(context_.now)) : std::nullopt;
   for (auto& [key, replica] : context_.table.all()) context_.table.changed(replica);
 }
@@ -56,7 +51,8 @@ void StatusExchange::compare_disks() {
 bool StatusExchange::is_impaired() const {
   const bool has_been_slow =
       slow_since_ && context_.now - *slow_since_ >= kSlowImpairmentDelay * context_.settings.slow_time;
-  return (has_been_slow || !context_.contacts.lost_routes().empty()) && is_enabled();
+  return (has_been_slow || !context_.contacts.lost_routes().empty() || context_.now < context_.held_until) &&
+         is_enabled();
 }
 
 // It takes a second witness to tell a dead broker from a broken link. One that has registered as isolated is alive.

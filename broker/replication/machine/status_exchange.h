@@ -1,15 +1,17 @@
 #pragma once
 
+#include <chrono>
 #include <optional>
 
 #include "broker/replication/machine/replica_table.h"
+#include "broker/replication/machine/stall_watch.h"
 
 namespace braid::broker {
 
 /// What brokers tell each other about themselves and their metadata, and the comparison of their disks.
 class StatusExchange {
  public:
-  explicit StatusExchange(ReplicatorContext& context) : context_(context) {}
+  StatusExchange(ReplicatorContext& context, const StallWatch& stalls) : context_(context), stalls_(stalls) {}
 
   void send_heartbeat(BrokerId peer) const;
   void receive(BrokerId peer, const StreamStatus& status);
@@ -18,7 +20,7 @@ class StatusExchange {
   /// Tells the leader if a hand-over to this broker has been committed.
   void announce_hand_over(const TrackedReplica& replica) const;
   /// Times the local logs, and has all replicas examined if one has become slow or has recovered.
-  void compare_disks();
+  void compare_disks(std::chrono::nanoseconds elapsed);
 
   bool is_slow() const { return slow_since_.has_value(); }
   /// See BrokerStatus::impaired.
@@ -31,7 +33,7 @@ class StatusExchange {
   LogLatency::Peers peer_latencies(bool of_fsyncs) const;
 
   ReplicatorContext& context_;
-  protocol::Instant compared_at_;
+  const StallWatch& stalls_;
   std::optional<protocol::Instant> slow_since_;
 };
 

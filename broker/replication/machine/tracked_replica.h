@@ -95,6 +95,7 @@ struct TrackedReplica {
     protocol::Instant reopen_at = {};
     std::chrono::milliseconds space_wait = {};  // added to `reopen_at` while the log cannot be replaced in place
     bool reopen_due = true;
+    bool is_suspended = false;  // it accepts no session until it has asked for one
     bool reset_due = false;
     bool ack_due = false;
     bool has_set_aside = false;
@@ -137,6 +138,8 @@ struct TrackedReplica {
   storage::LeaderEpoch epoch() const { return storage::LeaderEpoch{state.leader_epoch}; }
   /// Whether a leader knows of a committed hand-over that its own metadata does not show yet.
   bool anticipates_hand_over() const { return term.announced_epoch > state.partition_epoch; }
+  /// Whether a follower is catching up outside the ISR, so that no producer waits for its writes.
+  bool is_copying(BrokerId self) const { return term.leader_start == kNoReplicaOffset && !has_broker(state.isr, self); }
   storage::Offset acknowledged_end() const { return term.synced ? term.durable_end : kNoReplicaOffset; }
   FollowerProgress* find_follower(BrokerId broker) {
     const auto found = std::ranges::find(term.followers, broker, &FollowerProgress::broker);

@@ -16,7 +16,7 @@ class WithSelfStopping final : public BrokerStatuses {
 
   BrokerStatus status(BrokerId broker) const override {
     BrokerStatus seen = image_.cluster->status(broker);
-    seen.stopping = seen.stopping || broker == image_.node_id;
+    if (broker == image_.node_id) seen.stopping = seen.disk_full = true;
     return seen;
   }
   FeatureLevel feature_level() const override { return image_.cluster->level; }

@@ -68,8 +68,8 @@ void log_freshness(Freshness freshness) {
       return log(LogLevel::kInfo, "cluster", "this broker is in contact with the cluster again");
     case Freshness::kAmended:
       return log(LogLevel::kWarning, "cluster",
-                 "etcd is unreachable, and this broker has missed a change of leaders; giving clients the leaders that "
-                 "other brokers have reported");
+                 "this broker has missed a change of leaders, because etcd is unreachable or a disk is slow; giving "
+                 "clients the leaders that other brokers have reported");
     case Freshness::kUnknown:
       return log(LogLevel::kWarning, "cluster",
                  "neither etcd nor a majority of the brokers is reachable, so other brokers may have taken over; "
@@ -191,11 +191,11 @@ void ReplicationService::follow_health(const ReplicatorHealth& health) {
   for (const auto& [key, replica] : replicas_) replica.partition().changed();  // a follower may have waiting consumers
 }
 
-// With etcd, the metadata itself follows a report at once, or the broker is outdated and sends its clients away.
+// Otherwise the metadata itself follows a report at once, or the broker is outdated and sends its clients away.
 void ReplicationService::amend_image() {
-  const bool lacks_etcd = health_.freshness == Freshness::kAmended || health_.freshness == Freshness::kUnknown;
-  metadata_.applied().set_amended_image(
-      lacks_etcd ? std::optional(amended_image(*image_, replicator_->reported_leaders())) : std::nullopt);
+  const bool lags = health_.freshness == Freshness::kAmended || health_.freshness == Freshness::kUnknown;
+  metadata_.applied().set_amended_image(lags ? std::optional(amended_image(*image_, replicator_->reported_leaders()))
+                                             : std::nullopt);
 }
 
 void ReplicationService::follow_brokers() {
@@ -305,6 +305,18 @@ void ReplicationService::report_full(StoreMask full) {
   }
   flush();
   full_replicas_.withdraw(keys);
+}
+
+void ReplicationService::report_stall(std::chrono::nanoseconds stall) {
+  replicator_->report_stall(stall);
+  if (stall.count() > 0 || health_.stalls_alone) flush();
+}
+
+// Saving the high watermarks is a small write with an fsync, and does no harm at any time.
+void ReplicationService::probe_disk() {
+  probe_requested_ = true;
+  save_soon_.fire();
+  if (files_ == nullptr) post_to(lane_.loop(), [this] { replicator_->probe_finished(); });
 }
 
 void ReplicationService::ignore_log(const HostedStore& store) {
@@ -426,9 +438,13 @@ asio::awaitable<void> ReplicationService::keep_saving_watermarks() {
   const auto interval = configured_interval(*image_->broker, "replica.high.watermark.checkpoint.interval.ms");
   while (!lane_.failed()) {
     static_cast<void>(co_await save_soon_.wait(interval));
-    if (!watermarks_unsaved_) continue;
+    const bool is_probe = std::exchange(probe_requested_, false);
+    if (!watermarks_unsaved_ && !is_probe) continue;
     const auto save = [this, all = take_watermarks()] { save_watermarks(all); };
     co_await workers_.finish(lane_.loop(), save);
+    if (!is_probe) continue;
+    replicator_->probe_finished();
+    flush_soon();
   }
 }
 

@@ -2,6 +2,7 @@
 
 #include <array>
 #include <boost/asio/awaitable.hpp>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -45,6 +46,8 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
   void report_full(StoreMask full);
   /// Call it periodically once started. Nothing else shows that the lease may have expired.
   void report_membership();
+  /// Call it periodically once started. See Replicator::report_stall().
+  void report_stall(std::chrono::nanoseconds stall);
   /// As of the last flush.
   const ReplicatorHealth& health() const { return health_; }
   /// Saves the high watermarks, once the lane and the workers have stopped.
@@ -72,6 +75,7 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
   bool rewrites_records(const ReplicaKey& key) const override;
   bool hosts_coordinator(const ReplicaKey& key) const override;
   bool leads_partitions(BrokerId broker) const override;
+  void probe_disk() override;
   void role_changed(const ReplicaKey& key, const ReplicaDuty& duty) override { logs_.replica(key).set_duty(duty); }
   void watermarks_changed(const ReplicaKey& key, const ReplicaWatermarks& watermarks) override;
   BrokerStatus status(BrokerId broker) const override;
@@ -127,6 +131,7 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
   bool flush_posted_ = false;
   bool committing_ = false;
   bool watermarks_unsaved_ = false;
+  bool probe_requested_ = false;
 };
 
 }  // namespace braid::broker

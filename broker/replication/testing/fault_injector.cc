@@ -51,6 +51,8 @@ std::vector<FaultInjector::Fault> FaultInjector::process_faults() {
                                 std::chrono::milliseconds(self.random_.between(300, 500)), self.random_.percent(50)};
        }},
       {"full disk", 2, [](FaultInjector&, const Target& t) { t.broker.stalls().batches = t.until; }},
+      {"full write buffer", 2,
+       [](FaultInjector&, const Target& t) { t.broker.stalls().buffers[t.partition] = t.until; }},
       {"hung disk", 1, [](FaultInjector& self, const Target& t) { self.cluster_.hang_disk(t.broker.id(), t.until); }},
       {"corrupt batch", 3,
        [](FaultInjector& self, const Target& t) {

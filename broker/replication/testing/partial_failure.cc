@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
+#include <utility>
 #include <vector>
 
 #include "broker/replication/machine/limits.h"
@@ -17,6 +18,10 @@ constexpr std::chrono::seconds kReactionTimeMax{10};
 constexpr std::chrono::seconds kObservationTime{6};  // above the shortest time for which a slow replica stays out
 constexpr std::chrono::seconds kCalmingTimeMax{60};
 constexpr std::chrono::milliseconds kSlowDiskLatency{800};
+constexpr std::chrono::milliseconds kTimePerEntry{12};  // the clients use a third of such a disk
+constexpr std::size_t kLiveBytesMax = 400;              // what the clients write during the longest wait of such a disk
+constexpr std::chrono::seconds kBacklogTime{30};
+constexpr std::chrono::milliseconds kCommitPauseMax{1500};
 constexpr protocol::Instant kForever = protocol::Instant::max();
 
 bool holds_for_all_partitions(const auto& condition) {
@@ -45,6 +50,11 @@ class PartialFailure {
     affected_ = {victim_};
     constexpr std::array kFailures{&PartialFailure::slow_disk,
                                    &PartialFailure::all_disks_slow,
+                                   &PartialFailure::copy_on_narrow_disks,
+                                   &PartialFailure::full_write_buffer,
+                                   &PartialFailure::stalled_disks,
+                                   &PartialFailure::shutdown_beside_slow_disk,
+                                   &PartialFailure::flapping_links,
                                    &PartialFailure::cut_link,
                                    &PartialFailure::cut_from_etcd,
                                    &PartialFailure::cut_from_all,
@@ -55,9 +65,15 @@ class PartialFailure {
     const auto kind = world_.random.between<std::size_t>(0, kFailures.size() - 1);
     cluster_.trace("partial failure of kind", static_cast<BrokerId>(kind));
     cluster_.trace("partial failure of broker", victim_);
+    const PerPartition<PartitionState> before = cluster_.metadata().partitions;
     const std::string_view failure = (this->*kFailures[kind])();
     repair();
     if (!failure.empty()) return failure;
+    for (std::size_t partition = may_move_coordinator_ ? 1 : 0; partition < kSimulatedPartitions; ++partition) {
+      const BrokerId leader = before[partition].leader;
+      if (!has_broker(affected_, leader) && cluster_.state(partition).leader != leader)
+        return "a healthy broker lost a leadership";
+    }
     return happens_within(kCalmingTimeMax, [&] { return is_calm(); }) ? "" : "a repaired broker did not return";
   }
 
@@ -68,15 +84,18 @@ class PartialFailure {
     const PartitionState busy = cluster_.state(0);
     if (!has_broker(busy.replicas, victim_) || busy.replicas.size() == 1) return {};
     bool kept_floor = true;
+    bool stayed_listed = true;
     const auto is_excluded = [&] {
       const PartitionState& state = cluster_.state(0);
       kept_floor = kept_floor && std::ssize(state.isr) >= smallest_isr(state);
+      stayed_listed = stayed_listed && cluster_.broker(victim_).health().freshness != Freshness::kOutdated;
       const bool is_needed = std::ssize(state.replicas) == smallest_isr(state);
       return state.leader != victim_ && state.phase == PartitionPhase::kServing &&
              has_broker(state.isr, victim_) == is_needed && cluster_.metadata().brokers[victim_].impaired;
     };
     if (!happens_within(kReactionTimeMax, is_excluded)) return "a slow replica kept its leadership or its place";
     if (!kept_floor) return "a slow replica took the ISR below its floor";
+    if (!stayed_listed) return "a broker that handed over left the metadata";
     if (!is_stable(0)) return "a slow replica flapped";
     cluster_.broker(victim_).slowness().until = world_.now;
     if (happens_within(4 * world_.settings.slow_time, [&] { return !is_excluded(); }))
@@ -88,6 +107,101 @@ class PartialFailure {
     const bool delays_writes = world_.random.percent(50);
     for (SimulatedBroker& each : cluster_.brokers) each.slowness() = {kForever, kSlowDiskLatency, delays_writes};
     return changes_nothing() ? "" : "something moved although all disks were slow";
+  }
+
+  /// The victim gets a new replica of the busy partition, which it could receive much faster than it can write.
+  std::string_view copy_on_narrow_disks() {
+    const PartitionState before = cluster_.state(0);
+    if (victim_ == before.leader) affected_ = {victim_ = before.replicas.back()};
+    if (victim_ == before.leader) return {};
+    BrokerIds target = before.replicas;
+    std::erase(target, victim_);
+    const auto reassign = [&] {
+      cluster_.commit(0, request_reassignment(cluster_.state(0), target, cluster_.policies[0], cluster_.metadata()));
+    };
+    reassign();
+    let_pass(kBacklogTime);
+    for (SimulatedBroker& each : cluster_.brokers) each.slowness() = {kForever, {}, true, kTimePerEntry};
+    const PartitionState unrelated = cluster_.state(1);
+    target.push_back(victim_);
+    reassign();
+    const SimulatedDisk& disk = cluster_.broker(victim_).disk();
+    std::int64_t queued_bytes = 0;
+    const auto has_ended = [&] {
+      queued_bytes = std::max(queued_bytes, disk.current().position.value - disk.written().position.value);
+      return cluster_.state(0).adding.empty() || cluster_.broker(victim_).health().is_slow;
+    };
+    if (!happens_within(10 * kCalmingTimeMax, has_ended)) return "a copy did not end";
+    if (cluster_.broker(victim_).health().is_slow) return "a broker took its own copy for a slow disk";
+    if (std::cmp_greater(queued_bytes, (kCopyWindowMax + 2) * world_.settings.chunk_bytes_max + kLiveBytesMax))
+      return "a copy built a queue";
+    return is_unchanged(1, unrelated) ? "" : "a copy changed an unrelated partition";
+  }
+
+  /// A follower's directory takes no batches of the busy partition, and the other partition shares its stream.
+  std::string_view full_write_buffer() {
+    if (!world_.has_two_logs) return {};
+    const PartitionState unrelated = cluster_.state(1);
+    cluster_.broker(victim_).stalls().buffers[0] = kForever;
+    const SimulatedBroker& leader = cluster_.broker(unrelated.leader);
+    for (const protocol::Instant end = world_.now + kReactionTimeMax; world_.now < end; cluster_.step()) {
+      const storage::Offset appended = leader.log(1).end;
+      if (!happens_within(kCommitPauseMax, [&] { return leader.watermarks(1).high_watermark >= appended; }))
+        return "a slow directory stalled a partition in another one";
+    }
+    return is_unchanged(1, unrelated) ? "" : "a slow directory changed a partition in another one";
+  }
+
+  /// Some of the brokers have no replica with traffic, so only their probes show that they are stalled too.
+  std::string_view stalled_disks() {
+    affected_ = {victim_ = cluster_.state(0).leader};
+    const auto stall_until = [&](SimulatedBroker& each, protocol::Instant end) {
+      each.stalls().writes = each.stalls().fsyncs = end;
+    };
+    const auto gives_way = [](const SimulatedBroker& each) { return each.health().stalls_alone; };
+    const protocol::Instant end = world_.now + kObservationTime;
+    for (SimulatedBroker& each : cluster_.brokers)
+      stall_until(each, end + std::chrono::milliseconds(world_.random.between(0, 100)));
+    let_pass(2 * world_.settings.silence_max);  // the watchdog's timeout
+    if (happens_within(kObservationTime, [&] { return std::ranges::any_of(cluster_.brokers, gives_way); }))
+      return "a broker gave way although all disks were stalled";
+    stall_until(cluster_.broker(victim_), kForever);
+    const bool has_noticed =
+        happens_within(2 * world_.settings.silence_max, [&] { return gives_way(cluster_.broker(victim_)); });
+    stall_until(cluster_.broker(victim_), world_.now);
+    return has_noticed ? "" : "a broker did not notice that only its disk was stalled";
+  }
+
+  std::string_view shutdown_beside_slow_disk() {
+    cluster_.broker(victim_).slowness() = {kForever, kSlowDiskLatency, true};
+    const auto is_evicted = [&] { return !has_broker(cluster_.state(0).isr, victim_); };
+    if (!has_broker(cluster_.state(0).replicas, victim_) || !happens_within(kReactionTimeMax, is_evicted)) return {};
+    const BrokerId stopping = world_.random.pick(cluster_.state(0).isr);
+    affected_.push_back(stopping);
+    cluster_.change_status(stopping).stopping = true;
+    bool kept_minimum = true;
+    const auto has_left = [&] {
+      kept_minimum = kept_minimum && has_enough_replicas(cluster_.state(0));
+      return !has_broker(cluster_.state(0).isr, stopping);
+    };
+    if (!happens_within(2 * kReactionTimeMax, has_left)) return "a slow replica did not replace a stopping one";
+    return kept_minimum ? "" : "a shutdown took an ISR below its minimum";
+  }
+
+  /// As under packet loss, the coordinator's link recovers, and that of its successor fails.
+  std::string_view flapping_links() {
+    may_move_coordinator_ = true;
+    affected_ = {victim_ = cluster_.state(0).leader};
+    const BrokerId other = cluster_.state(1).leader;
+    if (other == victim_) return {};
+    world_.links[victim_][other].blocked_until = kForever;
+    if (!happens_within(kReactionTimeMax, [&] { return cluster_.state(0).leader != victim_; })) return {};
+    world_.links[victim_][other].blocked_until = world_.now;
+    world_.links[cluster_.state(0).leader][other].blocked_until = kForever;
+    const auto has_returned = [&] { return cluster_.state(0).leader == victim_; };
+    return happens_within(kRouteHoldDown * world_.settings.silence_max * 3 / 4, has_returned)
+               ? "a coordinator moved back at once"
+               : "";
   }
 
   std::string_view cut_link() {
@@ -119,6 +233,7 @@ class PartialFailure {
   /// Nobody can connect to the victim, which keeps the streams that it has opened itself.
   std::string_view blocked_broker() {
     if (victim_ == world_.broker_count - 1) return {};  // it opens none, so it is isolated
+    may_move_coordinator_ = true;
     const PerPartition<PartitionState> before = cluster_.metadata().partitions;
     for (SimulatedBroker& caller : cluster_.brokers) {
       world_.links[caller.id()][victim_].blocked_until = kForever;
@@ -149,7 +264,7 @@ class PartialFailure {
   std::string_view hand_over_before_etcd_outage() {
     const PartitionState before = cluster_.state(1);
     if (before.isr.size() < 2) return {};
-    victim_ = before.leader;
+    affected_ = {victim_ = before.leader};
     SimulatedBroker& victim = cluster_.broker(victim_);
     const BrokerId successor = before.isr[before.isr.front() == victim_ ? 1 : 0];
     cluster_.commit(1, request_hand_over(before, successor, cluster_.policies[1], cluster_.metadata()));
@@ -222,7 +337,7 @@ class PartialFailure {
     cluster_.cut({victim_}, world_.now);
     cluster_.broker(victim_).stalls().process = world_.now;
     for (SimulatedBroker& each : cluster_.brokers) {
-      each.slowness().until = world_.now;
+      each.slowness().until = each.stalls().buffers[0] = world_.now;
       for (SimulatedLink& link : world_.links[each.id()].values) link.blocked_until = world_.now;
     }
   }
@@ -237,7 +352,8 @@ class PartialFailure {
     const auto is_normal = [&](const SimulatedBroker& each) {
       const ReplicatorHealth health = each.health();
       return each.is_responsive() && each.version() + 1 == world_.metadata.size() &&
-             cluster_.metadata().brokers[each.id()].alive && health.freshness == Freshness::kCurrent && !health.is_slow;
+             cluster_.metadata().brokers[each.id()].alive && health.freshness == Freshness::kCurrent &&
+             !health.is_slow && !health.is_impaired;
     };
     return world_.proposals.empty() && std::ranges::all_of(cluster_.brokers, is_normal) &&
            holds_for_all_partitions([&](std::size_t partition) {
@@ -287,6 +403,7 @@ class PartialFailure {
   SimulatedWorld& world_ = cluster_.world;
   BrokerId victim_ = kNoBroker;
   BrokerIds affected_;
+  bool may_move_coordinator_ = false;  // a healthy broker may be at the other end of a broken link
 };
 
 }  // namespace

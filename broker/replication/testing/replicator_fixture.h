@@ -24,6 +24,8 @@ struct ReplicatorFixture final : ReplicaLogs, ReplicaFiles, ReplicatorHost, Brok
   storage::Offset end{10};
   int changes = 0;
   int copies = 0;
+  int probes = 0;
+  Change append_outcome = storage::LogPosition{};
   protocol::Result<void> copy_outcome = protocol::ok();
   bool has_corrupt_header = false;
   std::size_t unsent = 0;
@@ -65,7 +67,10 @@ struct ReplicatorFixture final : ReplicaLogs, ReplicaFiles, ReplicatorHost, Brok
   }
 
   ReplicaLogView view(const ReplicaKey&) const override { return {storage::Offset{0}, end, epochs, {}, is_compacted}; }
-  Change append(const ReplicaKey&, const ReplicaBatch&, bool) override { return change(); }
+  Change append(const ReplicaKey&, const ReplicaBatch&, bool) override {
+    if (append_outcome.has_value()) ++changes;
+    return append_outcome;
+  }
   Change advance(const ReplicaKey&, storage::EpochStart) override { return change(); }
   Change truncate(const ReplicaKey&, storage::EpochStart) override {
     return has_corrupt_header ? Change(make_error_code(storage::StorageErrc::corrupt)) : change();
@@ -91,6 +96,7 @@ struct ReplicatorFixture final : ReplicaLogs, ReplicaFiles, ReplicatorHost, Brok
   bool rewrites_records(const ReplicaKey&) const override { return false; }
   bool hosts_coordinator(const ReplicaKey&) const override { return has_coordinator; }
   bool leads_partitions(BrokerId) const override { return true; }
+  void probe_disk() override { ++probes; }
   void role_changed(const ReplicaKey&, const ReplicaDuty& changed) override { duty = changed; }
   void watermarks_changed(const ReplicaKey&, const ReplicaWatermarks& changed) override {
     high_watermark = changed.high_watermark;

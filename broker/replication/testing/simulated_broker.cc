@@ -39,7 +39,7 @@ void SimulatedBroker::start() {
   const BrokerStatuses& brokers = *this;
   replicator_.emplace(id_, epoch_, logs, files_, host, brokers);
   reconfigure();
-  replicator_->progressed(disk_.written().position, disk_.synced().position);
+  report_progress();
   apply_metadata(world_.metadata.size() - 1);
 }
 
@@ -70,8 +70,9 @@ void SimulatedBroker::exit(Exit how) {
   replicas_ = {};
   reads_.clear();
   membership_ = {};
-  written_at_ = synced_at_ = applied_at_ = std::nullopt;
-  sync_requested_ = compacted_at_ = {};
+  written_at_ = synced_at_ = applied_at_ = probed_at_ = stalled_since_ = std::nullopt;
+  is_probing_ = false;
+  sync_requested_ = compacted_at_ = write_end_ = {};
   for (std::size_t partition = 0; partition < kSimulatedPartitions; ++partition)
     if (damaged_at_[partition] >= log(partition).end) damaged_at_[partition].reset();
   for (SimulatedLink& link : world_.links[id_].values) link.open = false;
@@ -104,6 +105,7 @@ void SimulatedBroker::step(bool reaches_etcd) {
     apply_metadata(world_.now < slowness_.until ? newest : random.between(version_ + 1, newest));
   report_membership({membership_.metadata_version, !reaches_etcd, true});
   step_disk();
+  step_watchdog();
   note_kept_ends();
   if (files_.step(*replicator_)) flush_at_ = world_.now;
   if (random.percent(10)) save_watermarks();
@@ -121,13 +123,6 @@ void SimulatedBroker::step(bool reaches_etcd) {
   world_.checkers.front().insist(health().freshness != Freshness::kOutdated || version_ < newest,
                                  "a broker took the newest metadata for outdated");
   if (replicator_->has_proposals()) submit_proposals();
-}
-
-bool SimulatedBroker::completes(std::optional<protocol::Instant>& done_at) const {
-  if (!done_at && world_.now < slowness_.until) done_at = world_.now + slowness_.latency;
-  if (done_at > world_.now) return false;
-  done_at.reset();
-  return true;
 }
 
 void SimulatedBroker::report_membership(const MembershipReport& membership) {
@@ -221,29 +216,6 @@ void SimulatedBroker::receive_from(BrokerId peer) {
   if (!link.open && world_.random.percent(10)) disconnect(peer);
 }
 
-void SimulatedBroker::advance_disk(storage::LogPosition written, storage::LogPosition synced) {
-  while (disk_.written().position < written) {
-    const LogOperation operation = disk_.write_one();
-    world_.checkers[operation.partition].stored(id_, operation, false);
-  }
-  while (disk_.synced().position < synced) {
-    const LogOperation operation = disk_.sync_one();
-    world_.checkers[operation.partition].stored(id_, operation, true);
-  }
-}
-
-void SimulatedBroker::step_disk() {
-  const storage::LogPosition written = disk_.written().position;
-  const bool writes = written < disk_.current().position && world_.now >= stalls_.writes && world_.random.percent(70) &&
-                      (!slowness_.delays_writes || completes(written_at_));
-  const bool syncs = disk_.synced().position < sync_requested_ && world_.now >= stalls_.fsyncs &&
-                     world_.random.percent(70) && completes(synced_at_);
-  if (!writes && !syncs) return;
-  advance_disk(writes ? disk_.current().position : written, syncs ? written : disk_.synced().position);
-  replicator_->progressed(disk_.written().position, disk_.synced().position);
-  flush_at_ = world_.now;
-}
-
 void SimulatedBroker::finish_read() {
   const Read read = std::move(reads_.front());
   reads_.pop_front();
@@ -282,7 +254,7 @@ void SimulatedBroker::serve_clients(std::size_t partition) {
       submit({Operation::kAppend, partition, {replica.duty.leader_epoch, base}, batch});
   if (replica.duty.fsync) sync();
   if (replica.duty.mode == ReplicationMode::kAsync) replica.async_requests.emplace_back(position, batch);
-  replicator_->appended(key_of(partition), borrow(batch), position);
+  replicator_->appended(key_of(partition), borrow(batch), in_log_of(partition, position));
   flush_at_ = world_.now;
 }
 
@@ -351,7 +323,9 @@ storage::LogPosition SimulatedBroker::submit(const LogOperation& operation) {
 
 ReplicaLogs::Change SimulatedBroker::try_submit(const LogOperation& operation) {
   if (operation.kind == Operation::kAppend && is_full()) return make_error_code(storage::StorageErrc::disk_full);
-  if (!world_.has_faults || !world_.random.percent(2)) return submit(operation);
+  if (operation.kind == Operation::kAppend && world_.now < stalls_.buffers[operation.partition])
+    return make_error_code(storage::StorageErrc::not_yet);
+  if (!world_.has_faults || !world_.random.percent(2)) return in_log_of(operation.partition, submit(operation));
   return make_error_code(world_.random.percent(90) ? storage::StorageErrc::not_yet : storage::StorageErrc::disk_full);
 }
 
@@ -391,7 +365,8 @@ ReplicaLogs::Change SimulatedBroker::reset(const ReplicaKey& key, storage::Epoch
   if (next.start > old.end && !(is_recovering && rewrites_records(key))) kept_ends_[partition_of(key)] = {};
   const bool is_inside = next.start >= old.start && next.start <= old.end;
   TRY_DO(try_submit({is_inside ? Operation::kTrim : Operation::kRemove, partition_of(key), next}));
-  return submit({Operation::kReset, partition_of(key), next});  // a crash may separate the two
+  // A crash may separate the two.
+  return in_log_of(partition_of(key), submit({Operation::kReset, partition_of(key), next}));
 }
 
 ReplicaLogs::Change SimulatedBroker::trim(const ReplicaKey& key, storage::Offset start) {

@@ -26,13 +26,15 @@ class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses, Simul
     protocol::Instant metadata;
     protocol::Instant writes;
     protocol::Instant fsyncs;
-    protocol::Instant batches;  // the disk is full
+    protocol::Instant batches;                // the disk is full
+    PerPartition<protocol::Instant> buffers;  // a follower's write buffer is full
   };
   /// Until the given time, each fsync and each change of the metadata takes `latency`.
   struct Slowness {
     protocol::Instant until = {};
     std::chrono::milliseconds latency{0};
     bool delays_writes = false;
+    std::chrono::milliseconds time_per_entry{0};  // of a write, which then takes only what was queued when it began
   };
 
   SimulatedBroker(SimulatedWorld& world, BrokerId id) : world_(world), id_(id) {}
@@ -122,6 +124,12 @@ class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses, Simul
   void receive_from(BrokerId peer);
   void advance_disk(storage::LogPosition written, storage::LogPosition synced);
   void step_disk();
+  storage::LogPosition step_writes();
+  void step_watchdog();
+  void report_progress();
+  storage::LogPosition in_log_of(std::size_t partition, storage::LogPosition position) const {
+    return position_in_log(world_.has_two_logs ? partition : 0, position);
+  }
   void finish_read();
   void serve_clients(std::size_t partition);
   void clean(std::size_t partition);
@@ -138,7 +146,9 @@ class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses, Simul
   protocol::Bytes producer_snapshot(const ReplicaKey& key) override;
   Change install_producers(const ReplicaKey& key, protocol::ByteView snapshot) override;
   storage::LogPosition sync() override;
-  storage::LogPosition sync(const ReplicaKey& /*key*/) override { return sync(); }
+  storage::LogPosition sync(const ReplicaKey& key) override {
+    return in_log_of(static_cast<std::size_t>(key.index), sync());
+  }
   void start_read(std::uint64_t read_id, std::vector<CatchUpRange> ranges, std::size_t bytes_max) override;
 
   void send(BrokerId peer, const StreamMessage& message) override;
@@ -148,6 +158,7 @@ class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses, Simul
   bool rewrites_records(const ReplicaKey& key) const override { return key.index == 0 && !world_.is_tiered; }
   bool hosts_coordinator(const ReplicaKey& key) const override { return key.index == 0; }
   bool leads_partitions(BrokerId broker) const override { return world_.metadata[version_].leads_partitions(broker); }
+  void probe_disk() override { is_probing_ = true; }
   void role_changed(const ReplicaKey& key, const ReplicaDuty& duty) override;
   void watermarks_changed(const ReplicaKey& key, const ReplicaWatermarks& watermarks) override;
 
@@ -179,6 +190,10 @@ class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses, Simul
   std::optional<protocol::Instant> written_at_;
   std::optional<protocol::Instant> synced_at_;
   std::optional<protocol::Instant> applied_at_;
+  std::optional<protocol::Instant> probed_at_;
+  std::optional<protocol::Instant> stalled_since_;
+  storage::LogPosition write_end_;
+  bool is_probing_ = false;
 };
 
 }  // namespace braid::broker

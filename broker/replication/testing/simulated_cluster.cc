@@ -5,6 +5,8 @@
 #include <chrono>
 #include <iostream>
 
+#include "broker/cluster/controller/shutdown_rules.h"
+
 namespace braid::broker {
 namespace {
 
@@ -30,7 +32,9 @@ SimulatedCluster::SimulatedCluster(std::uint64_t seed, bool trace, bool is_tiere
                     .leader_bytes_per_second = 4000,
                     .follower_bytes_per_second = 2000,
                     .unsent_bytes_max = world.random.between<std::size_t>(600, 4000),
-                    .chunk_bytes_max = world.random.between<std::size_t>(64, 400)};
+                    .chunk_bytes_max = world.random.between<std::size_t>(64, 400),
+                    .minor_bytes = 2 * kSimulatedEntryBytes};
+  world.has_two_logs = world.random.percent(50);
   world.has_retention = world.random.percent(50);
   starts_at_level_0 = world.random.percent(15);
   world.metadata.emplace_back().level = starts_at_level_0 ? FeatureLevel::kInitial : kSupportedFeatureLevel;

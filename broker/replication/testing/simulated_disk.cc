@@ -10,7 +10,7 @@ namespace {
 
 void apply_to(SimulatedDisk::Version& version, const LogOperation& operation) {
   version.logs[operation.partition].apply(operation);
-  ++version.position.value;
+  version.position.value += kSimulatedEntryBytes;
 }
 
 }  // namespace
@@ -77,7 +77,8 @@ storage::LogPosition SimulatedDisk::submit(const LogOperation& operation) {
 }
 
 LogOperation SimulatedDisk::write_one() {
-  const LogOperation operation = unsynced_[static_cast<std::size_t>(written_.position.value - synced_.position.value)];
+  const std::int64_t index = (written_.position.value - synced_.position.value) / kSimulatedEntryBytes;
+  const LogOperation operation = unsynced_[static_cast<std::size_t>(index)];
   apply_to(written_, operation);
   return operation;
 }

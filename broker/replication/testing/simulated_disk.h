@@ -14,6 +14,7 @@
 namespace braid::broker {
 
 inline constexpr std::size_t kSimulatedPartitions = 2;
+inline constexpr std::int64_t kSimulatedEntryBytes = sizeof(BatchContent);
 
 template <class Value>
 using PerPartition = std::array<Value, kSimulatedPartitions>;
@@ -44,8 +45,8 @@ struct SimulatedLog {
   std::span<const SimulatedBatch> from(storage::Offset offset) const;
 };
 
-/// A broker's logs in three versions: with all operations, with the written ones, and with the fsynced ones. The n-th
-/// operation ends at log position n.
+/// A broker's logs in three versions: with all operations, with the written ones, and with the fsynced ones. Each
+/// operation takes kSimulatedEntryBytes.
 class SimulatedDisk {
  public:
   struct Version {

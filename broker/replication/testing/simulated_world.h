@@ -61,6 +61,7 @@ struct SimulatedWorld {
   bool has_clients = true;
   bool has_retention = true;  // without it, old values stay long enough to outlive their tombstones
   bool is_tiered = false;     // then SimulatedTiering deletes records, and nothing is compacted
+  bool has_two_logs = false;  // the Replicators then see each partition in a log of its own
   PerBroker<PerBroker<SimulatedLink>> links = {};                    // by sender and receiver
   std::deque<SimulatedMetadata> metadata = {};                       // every version so far
   std::multimap<protocol::Instant, ReplicaProposal> proposals = {};  // by the time at which they reach etcd
