@@ -2,11 +2,13 @@
 layouts at once. Leases and the lag limit are long where they would also cause a failover."""
 
 import contextlib
+import json
 import socket
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from harness import partition_calls as calls
+from harness.broker import run
 from harness.cluster import ETCD, Cluster
 from harness.cluster_admin import ONE_RECORD
 from harness.cluster_calls import PARTIAL_FAILURES_LEVEL, await_feature_level, await_isr, live_brokers
@@ -185,6 +187,54 @@ class DiskFaults(unittest.TestCase):
             faults.end("sync-milliseconds")
             await_return(cluster)
             slow.logged("the disk has normal speed again")
+
+    def test_a_stall_of_all_disks_moves_nothing_until_the_others_work_again(self):
+        """Only broker 1 has a write, so the others must probe their disks."""
+        with contextlib.ExitStack() as stack:
+            cluster = stack.enter_context(Cluster(3, {**PATIENT, "disk.stall.timeout.ms": 4000}, start=False))
+            faults = {node_id: stack.enter_context(Faults()) for node_id in cluster.brokers}
+            for node_id, broker in cluster.brokers.items():
+                broker.environment.update(faults[node_id].environment)
+            cluster.start_brokers()
+            await_feature_level(cluster, PARTIAL_FAILURES_LEVEL)
+            create(cluster, "shared", [1, 2, 3])
+            create(cluster, "own", [1])
+            for each in faults.values():
+                each.begin("syncs-wait")
+            with Client(cluster.brokers[1].port) as producer:
+                producer.send(produce_request("own", 0, ONE_RECORD, timeout_ms=600_000))
+                wait_until(lambda: gauge(cluster.brokers[1], "braid_disk_stall_seconds") >= 5, "a stall above the timeout", poll_seconds=0.3)
+                self.assertEqual(cluster.lease_holders().count(1), 1)
+                for node_id in (2, 3):
+                    faults[node_id].end("syncs-wait")
+                wait_until(lambda: live_brokers(cluster.brokers[2]) == [2, 3], "broker 1 to withdraw")
+
+
+class Restarts(unittest.TestCase):
+    def test_a_broker_that_writes_depend_on_is_not_safe_to_restart_and_waits_for_its_replacement(self):
+        def check(broker, *options):
+            done = run("health", "--safe-to-restart", "--address", f"127.0.0.1:{broker.http_port}", *options)
+            return done.returncode, done.stdout
+
+        with Cluster(3, {**PATIENT, "replica.lag.time.max.ms": 3000, "stop.drain.max.ms": 600_000}) as cluster:
+            leader, needed, lagging = cluster.brokers.values()
+            create(cluster, "t", [1, 2, 3])
+            create(cluster, "alone", [2])
+            self.assertEqual(check(needed, "--wait"), (0, "safe to restart\n"))
+            lagging.pause()
+            write(leader, "t")
+            await_isr(needed, "t", [1, 2])
+            code, output = check(needed, "--format", "json")
+            self.assertEqual((code, json.loads(output)["safe_to_restart"], needed.readiness()), (10, False, []))
+            self.assertIn("too few in-sync replicas", output)
+
+            needed.signal()
+            wait_until(lambda: "the broker is stopping" in needed.readiness(), "the shutdown to begin")
+            self.assertEqual([calls.produce(leader.port, {"t": ONE_RECORD})[0].error for _ in range(20)], [0] * 20)
+            self.assertTrue(needed.running)
+            lagging.resume()
+            self.assertEqual(needed.wait(), 0)
+            await_isr(leader, "t", [1, 3])
 
 
 class Overload(unittest.TestCase):

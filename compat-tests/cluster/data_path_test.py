@@ -183,6 +183,15 @@ class DataPath(unittest.TestCase):
             eventually(lambda: calls.list_offset(self.port[2], topic)[:2] == (0, 1), "broker 2 leads")
             self.assertEqual(self.records(2, topic), {0: "a"})
             self.assertEqual(self.produce(2, topic, batch("x"), acks=1)[0], NOT_LEADER)
+            produce = ("produce", 10, {"acks": 1, "topic_data": [{"name": topic, "partition_data": [{"records": batch("x")}]}]})
+            list_offsets = ("list_offsets", 6, {"replica_id": -1, "topics": []})
+            for software, requests, leader in [("librdkafka", [], 2), ("librdkafka", [produce], -1), ("librdkafka", [list_offsets, produce], 2),
+                                               ("sarama", [produce], 2)]:
+                with Client(self.port[2]) as client:
+                    for request in [("api_versions", 4, {"client_software_name": software, "client_software_version": "1"}), *requests]:
+                        call(client, *request)
+                    described = call(client, "metadata", 12, {"topics": [{"name": topic}]})["topics"][0]["partitions"][0]
+                    self.assertEqual(described["leader_id"], leader, "only a connection that does nothing but produce gets no leader")
         eventually(lambda: self.produce(1, topic, batch("b")) == (0, 1), "broker 1 accepts writes again")
         self.await_records(2, topic, {0: "a", 1: "b"})
 

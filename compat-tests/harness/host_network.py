@@ -60,9 +60,11 @@ class HostNetwork(Network):
         for host in ones:
             self.cut(host, others)
 
-    def cut(self, host: Host, others: Sequence[Host], port: int | None = None) -> None:
-        """Silently drops the packets between `host` and the others: all, or those of connections to this port on either side."""
+    def cut(self, host: Host, others: Sequence[Host], port: int | None = None, share: float = 1) -> None:
+        """Silently drops this share of the packets between `host` and the others: of all, or of those of connections to this port on either side."""
         matches = [f"-p tcp --sport {port}", f"-p tcp --dport {port}"] if port else [""]
+        if share < 1:
+            matches = [f"{match} -m statistic --mode random --probability {share}" for match in matches]
         for receiver, senders in [(host, others), *((other, [host]) for other in others)]:
             addresses = ",".join(sender.address for sender in senders)
             _shell("\n".join(f"iptables -w -A INPUT -s {addresses} {match} -j DROP" for match in matches), receiver.prefix)

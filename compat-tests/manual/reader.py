@@ -96,6 +96,7 @@ class Reader:
             self.cluster = Cluster(CLUSTER_PAGES[self.page], FEW_PARTITIONS, first_port=9092, parent_directory=str(self.folder))
             self.brokers = list(self.cluster.brokers.values())
             self.environment["ETCDCTL_ENDPOINTS"] = self.cluster.etcd.members[0].url
+            self.environment["KAFKA_HTTP_LISTENER"] = self.cluster.brokers[1].settings["http.listener"]
             self.write_properties("server.properties", self.cluster.brokers[1].settings)
             return
         settings: dict[str, object] = {"listeners": "PLAINTEXT://127.0.0.1:9092", "log.dirs": self.folder / "data", **TEST_DEFAULTS, **FEW_PARTITIONS}

@@ -63,7 +63,7 @@ def main() -> int:
     failed = 0
     for name in names:
         progress(f"== {name} on {options.on}: {FAILURES[name].title}")
-        with ThreeHosts(product) as cluster:
+        with ThreeHosts(product, has_second_directory=FAILURES[name].has_second_directory) as cluster:
             result = measure(cluster, FAILURES[name], options.seconds)
         if result.problems or options.logs:
             progress(result.logs)

@@ -8,7 +8,8 @@ from collections.abc import Callable
 from harness.cluster import INTERNAL_PORT
 from harness.http_pages import Page
 from harness.server_process import TIMEOUT_SECONDS, clean_environment, wait_until
-from partial_failures.limits import GOAL_SECONDS, RECOVERY_SECONDS
+from partial_failures import slow_parties
+from partial_failures.limits import GOAL_SECONDS, NO_GAP_SECONDS, RECOVERY_SECONDS
 from partial_failures.three_hosts import IDS, ThreeHosts
 
 UNHEALTHY = 10  # the exit code of `braid cluster describe`
@@ -20,10 +21,14 @@ Step = Callable[[ThreeHosts, int], None]
 class Failure:
     title: str
     inject: Step | None = None
+    prepare: Step | None = None  # on Braid, under traffic, before the gaps count
     inject_in_braid: Step | None = None  # for a failure that does not apply to Kafka
     check: Step | None = None  # on Braid, while the failure lasts
     repair: Step | None = None  # on Braid, besides healing the network; it also checks the recovery
     goal_seconds: float | None = GOAL_SECONDS
+    writes_goal_seconds: float | None = None  # a stricter one, for writes and reads
+    losers: tuple[int, ...] = (1,)  # the brokers that may lose leaderships of the clients' topics; without any, no ISR may change either
+    has_second_directory: bool = False
     resumes_together: bool = False  # transactions must not wait much longer than writes
     tunes_clients: bool = False  # with the timeouts that the manual recommends
 
@@ -116,6 +121,7 @@ def isr_count(cluster: ThreeHosts, victim: int) -> tuple[int, int]:
 
 def check_outside_isrs(cluster: ThreeHosts, victim: int) -> None:
     assert isr_count(cluster, victim)[0] == 0, f"broker {victim} is still in an ISR"
+    assert "sending clients to the others" not in cluster.brokers[victim].log(), f"broker {victim} left itself out of the metadata"
 
 
 def await_return(cluster: ThreeHosts, victim: int) -> None:
@@ -159,8 +165,20 @@ FAILURES = {
     "inbound-cut": Failure("No broker can connect to one that can connect to them", block_peers, check=check_leads_nothing, repair=await_reachability),
     "slow-disk": Failure("A broker's fsync takes 2 s", inject_in_braid=lambda cluster, _: cluster.faults.begin("sync-milliseconds", 2000),
                          check=check_outside_isrs, repair=repair_disk),
+    "slow-directory": Failure("A broker's second disk writes 8 MB/s, and follows a partition that receives 20 MB/s; the other partitions",
+                              inject_in_braid=slow_parties.follow_on_slow_directory, goal_seconds=NO_GAP_SECONDS, losers=(), has_second_directory=True),
+    "copy": Failure("All disks write 40 MB/s, and a reassignment copies 600 MB to one", prepare=slow_parties.fill_bulk, inject_in_braid=slow_parties.copy_bulk,
+                    check=slow_parties.check_nobody_gave_way, goal_seconds=NO_GAP_SECONDS, losers=()),
+    "flood": Failure("All disks write 40 MB/s, and `acks=1` producers saturate them for 22 s", inject_in_braid=slow_parties.flood,
+                     check=slow_parties.check_nobody_gave_way, goal_seconds=None, losers=()),
+    "shared-stall": Failure("All disks stall for 4.5 s", inject_in_braid=slow_parties.stall_all_disks, check=slow_parties.check_nobody_gave_way, losers=()),
+    "restart-beside-slow": Failure("A broker restarts while another is out of the ISRs for fsyncs of 0.4 s", prepare=slow_parties.evict,
+                                   inject_in_braid=slow_parties.restart_healthy_broker, repair=repair_disk, writes_goal_seconds=2, losers=(2,)),
+    "async-leader": Failure("A broker process dies, which also leads `async` partitions", inject_in_braid=slow_parties.kill_async_leader),
+    "lossy-links": Failure("A broker loses 30 % of the packets to and from the others for 90 s", inject_in_braid=slow_parties.lose_packets,
+                           repair=await_return, goal_seconds=None),
     "etcd-full": Failure("etcd raises its NOSPACE alarm", inject_in_braid=lambda cluster, _: cluster.etcd.set_alarm("NOSPACE", True),
-                         check=check_alarm_is_reported, repair=free_etcd, goal_seconds=2),
+                         check=check_alarm_is_reported, repair=free_etcd, goal_seconds=2, losers=()),
     "dns-half": Failure("A node dies, and half of the DNS lookups get no response", kill_with_dns(0.5), check=check_no_recovery_is_logged),
     "dns-down": Failure("A node dies, and no DNS lookup gets a response", kill_with_dns(1), check=check_no_recovery_is_logged),
     "silent": Failure("A node stops responding, to clients too", unplug, goal_seconds=None),

@@ -8,11 +8,11 @@ import time
 from harness.products import Braid
 from harness.server_process import TIMEOUT_FACTOR, TIMEOUT_SECONDS, wait_until
 from partial_failures import page
-from partial_failures.failures import Failure
+from partial_failures.failures import Failure, Step
 from partial_failures.gaps import gap
 from partial_failures.limits import OBSERVED_SECONDS_MIN, SLACK, STEADY_SECONDS, TOGETHER_SECONDS
-from partial_failures.three_hosts import ThreeHosts
-from partial_failures.traffic import CLIENTS, INDEXES, OPERATIONS, POLL_SECONDS, Traffic
+from partial_failures.three_hosts import Leaderships, ThreeHosts
+from partial_failures.traffic import CLIENTS, INDEXES, OPERATIONS, POLL_SECONDS, TOPICS, Traffic
 
 CLIENT_LOG_CHARACTERS = 3000
 
@@ -40,6 +40,8 @@ def observe(traffic: Traffic, began: float, seconds_max: float) -> dict[str, flo
 
 def missed_goals(failure: Failure, gaps: dict[str, float]) -> list[str]:
     allowed = dict.fromkeys(gaps, (failure.goal_seconds or math.inf) * SLACK * TIMEOUT_FACTOR)
+    if failure.writes_goal_seconds:
+        allowed |= {name: failure.writes_goal_seconds * SLACK * TIMEOUT_FACTOR for name in gaps if not name.startswith("transactions")}
     if failure.resumes_together:
         for client in CLIENTS:
             name = f"transactions {client}"
@@ -47,28 +49,42 @@ def missed_goals(failure: Failure, gaps: dict[str, float]) -> list[str]:
     return [f"{name}: the gap is longer than {allowed[name]} s" for name, seconds in gaps.items() if seconds > allowed[name]]
 
 
+def needless_changes(failure: Failure, before: Leaderships, after: Leaderships) -> list[str]:
+    """Coordinators may also leave a healthy broker, at the other end of a broken link."""
+    if not failure.losers:
+        return [f"{partition} changed from {state} to {after[partition]}" for partition, state in before.items() if after[partition] != state]
+    return [f"healthy broker {leader} lost {partition}" for partition, (leader, _, _) in before.items()
+            if partition[0] in TOPICS and leader not in failure.losers and after[partition][0] != leader]
+
+
+def problems_of(step: Step | None, cluster: ThreeHosts, victim: int) -> list[str]:
+    try:
+        if step:
+            step(cluster, victim)
+    except AssertionError as problem:
+        return [str(problem)]
+    return []
+
+
 def measure(cluster: ThreeHosts, failure: Failure, seconds_max: float) -> Result:
     """Only lost records are a problem on Kafka."""
     victim = cluster.admin(1).controller()
     traffic = Traffic(cluster, victim, page.client_timeouts() if failure.tunes_clients else {})
+    if failure.prepare:
+        failure.prepare(cluster, victim)
     wait_until(lambda: not traffic.interrupted(time.monotonic()), "steady traffic", TIMEOUT_SECONDS, POLL_SECONDS)
     progress(f"  the traffic is steady; the failure strikes broker {victim} at {time.strftime('%H:%M:%S')}")
-    began = time.monotonic()
+    before, began = cluster.leaderships(3), time.monotonic()
     if failure.inject:
         failure.inject(cluster, victim)
-    elif failure.inject_in_braid and isinstance(cluster.product, Braid):
-        failure.inject_in_braid(cluster, victim)
-    result = Result(observe(traffic, began, seconds_max), [], cluster.log_ends())
+    problems = problems_of(failure.inject_in_braid, cluster, victim)
+    result = Result(observe(traffic, began, time.monotonic() - began + seconds_max), problems, cluster.log_ends())
     result.logs += "".join(f"\n--- {client}\n{traffic.log_path(client).read_text()[-CLIENT_LOG_CHARACTERS:]}" for client in CLIENTS)
     if isinstance(cluster.product, Braid):
-        result.problems += missed_goals(failure, result.gaps)
+        result.problems += missed_goals(failure, result.gaps) + needless_changes(failure, before, cluster.leaderships(3))
         if any("operation=WriteTxnMarkers" in broker.log() for broker in cluster.brokers.values()):
             result.problems.append("requests between brokers are in the audit log")
-        try:
-            if failure.check:
-                failure.check(cluster, victim)
-        except AssertionError as problem:
-            result.problems.append(str(problem))
+        result.problems += problems_of(failure.check, cluster, victim)
     traffic.stop()
     cluster.network.heal()
     if failure.repair and isinstance(cluster.product, Braid):

@@ -7,7 +7,7 @@ from harness.server_process import TIMEOUT_FACTOR
 from partial_failures import page
 from partial_failures.failures import FAILURES
 from partial_failures.gaps import gap
-from partial_failures.measurement import missed_goals
+from partial_failures.measurement import missed_goals, needless_changes
 from partial_failures.traffic import CLIENTS, OPERATIONS
 
 
@@ -22,6 +22,12 @@ class Results(unittest.TestCase):
         gaps = {f"{operation} {client}": 5 for operation in OPERATIONS for client in CLIENTS}
         self.assertEqual(missed_goals(FAILURES["peers-cut"], gaps), [])
         self.assertEqual(len(missed_goals(FAILURES["peers-cut"], gaps | {"transactions Java": 5 + 6 * TIMEOUT_FACTOR})), 1)
+
+    def test_only_the_brokers_that_a_failure_strikes_may_lose_leaderships(self):
+        before = {("writes", node_id): (node_id, 0, frozenset({1, 2, 3})) for node_id in (1, 2)}
+        for name, partition, state, count in [("slow-disk", 1, (3, 1, frozenset({2, 3})), 0), ("slow-disk", 2, (3, 1, frozenset({2, 3})), 1),
+                                              ("shared-stall", 1, (1, 0, frozenset({1, 2})), 1)]:
+            self.assertEqual(len(needless_changes(FAILURES[name], before, before | {("writes", partition): state})), count, name)
 
     def test_the_page_warns_of_the_call_that_can_hang(self):
         self.assertIn("`send_offsets_to_transaction` can hang", page.PAGE.read_text(encoding="utf-8"))

@@ -13,16 +13,21 @@ from harness.server_process import wait_until
 IDS = (1, 2, 3)
 # Few internal partitions keep the load low. Everything that affects failover has its default.
 SETTINGS = {"min.insync.replicas": 2, "offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3, "group.initial.rebalance.delay.ms": 0}
+Leaderships = dict[tuple[str, int], tuple[int, int, frozenset[int]]]  # by topic and partition: the leader, its epoch and the ISR
 
 
 class ThreeHosts(Cluster):
-    """In Braid, broker 1 is the controller, and has the disk that `faults` controls. The first etcd member leads, and is the one that all brokers use."""
+    """In Braid, broker 1 is the controller, and `faults` are those of its disks. The first etcd member leads, and is the one that all brokers use."""
 
     network: HostNetwork
 
-    def __init__(self, product: Product, settings: Settings | None = None, etcd_members: int = 3) -> None:
+    def __init__(self, product: Product, settings: Settings | None = None, etcd_members: int = 3, has_second_directory: bool = False) -> None:
+        """A second directory belongs to broker 1, and is cordoned."""
         super().__init__(len(IDS), {**SETTINGS, **(settings or {})}, etcd_members=etcd_members, product=product, on_hosts=True, start=False)
         self.hosts = {node_id: broker.machine for node_id, broker in self.brokers.items()}
+        if has_second_directory:
+            first, second = self.brokers[1].directory, self.directory / "second-disk"
+            self.brokers[1].settings |= {"log.dirs": f"{first},{second}", "cordoned.log.dirs": second}
         try:
             if product.uses_etcd:
                 self._start_braid()
@@ -33,8 +38,10 @@ class ThreeHosts(Cluster):
             raise
 
     def _start_braid(self) -> None:
-        self.faults = self.cleanup.enter_context(Faults())
-        self.brokers[1].environment.update(self.faults.environment)
+        self.faults_of = {node_id: self.cleanup.enter_context(Faults()) for node_id in IDS}
+        self.faults = self.faults_of[1]
+        for node_id, faults in self.faults_of.items():
+            self.brokers[node_id].environment.update(faults.environment)
         first = self.etcd.members[0]
         transfer = {"targetID": first.call("maintenance/status", {})["header"]["member_id"]}
 
@@ -51,6 +58,11 @@ class ThreeHosts(Cluster):
     def admin(self, node_id: int) -> Admin:
         return Admin(self.brokers[node_id].port, self.brokers[node_id].host)
 
+    def leaderships(self, node_id: int) -> Leaderships:
+        """As this broker sees them."""
+        return {(topic["name"], each["partition_index"]): (each["leader_id"], each["leader_epoch"], frozenset(each["isr_nodes"]))
+                for topic in self.admin(node_id).metadata(None)["topics"] for each in topic["partitions"]}
+
     def cut_from_quorum(self, node_id: int) -> None:
         """Separates a broker from etcd, or from Kafka's other controllers."""
         if self.etcd.members:
@@ -60,6 +72,9 @@ class ThreeHosts(Cluster):
 
     def cut_from_peers(self, node_id: int, peers: Sequence[int]) -> None:
         self.network.cut(self.hosts[node_id], [self.hosts[peer] for peer in peers], INTERNAL_PORT)
+
+    def lose_peer_packets(self, node_id: int, share: float) -> None:
+        self.network.cut(self.hosts[node_id], [host for other, host in self.hosts.items() if other != node_id], INTERNAL_PORT, share)
 
     def kill_node(self, node_id: int) -> None:
         """The etcd member with the same number dies too. Other servers get no more responses. Clients find their connections reset, unless it was unplugged."""

@@ -2,6 +2,8 @@
 
 usage: confluent_steady.py BOOTSTRAP GROUP TRANSACTIONAL_ID,... [KEY=VALUE ...]
        confluent_steady.py BOOTSTRAP --dump TRANSACTIONAL_ID,...      ends their transactions, and prints all committed records
+       confluent_steady.py BOOTSTRAP --keyless TOPIC                  prints when each record without a key is sent and delivered
+       confluent_steady.py BOOTSTRAP --first TOPIC                    fails unless partition 0 has a record
 """
 
 import itertools
@@ -100,10 +102,32 @@ def dump(settings: Settings, transactional_ids: list[str]) -> None:
     consumer.close()
 
 
+def write_without_keys(settings: Settings, topic: str) -> None:
+    def delivered(error: KafkaError | None, message: Message) -> None:
+        if error is None:
+            report("delivered", (message.value() or b"").decode(), message.partition())
+
+    producer = Producer(settings)
+    for number in itertools.count():
+        report("sent", number, "-")
+        producer.produce(topic, str(number), on_delivery=delivered)
+        time.sleep(WRITE_PAUSE_SECONDS / 10)
+        producer.poll(0)
+
+
+def read_first(settings: Settings, topic: str) -> None:
+    consumer = Consumer({**settings, "group.id": "first", "enable.auto.commit": "false"})
+    consumer.assign([TopicPartition(topic, 0, OFFSET_BEGINNING)])
+    message = consumer.poll(DUMP_SECONDS / 4)
+    sys.exit(message is None or message.error() is not None)
+
+
 def main(bootstrap: str, group: str, transactional_ids: str, *overrides: str) -> None:
     settings = {"bootstrap.servers": bootstrap, **dict(each.split("=", 1) for each in overrides)}
     if group == "--dump":
         return dump(settings, transactional_ids.split(","))
+    if group in ("--keyless", "--first"):
+        return (write_without_keys if group == "--keyless" else read_first)(settings, transactional_ids)
     for index, transactional_id in enumerate(transactional_ids.split(",")):
         threading.Thread(target=transact, args=[{**settings, "transactional.id": transactional_id}, index], daemon=True).start()
     threading.Thread(target=read, args=[{**settings, "group.id": group}], daemon=True).start()
