@@ -142,6 +142,8 @@ class PartialFailure {
   std::string_view full_write_buffer() {
     if (!world_.has_two_logs) return {};
     const PartitionState unrelated = cluster_.state(1);
+    const bool has_one_leader = unrelated.leader == cluster_.state(0).leader;
+    affected_ = {victim_ = has_one_leader ? world_.random.pick(unrelated.replicas) : unrelated.leader};
     cluster_.broker(victim_).stalls().buffers[0] = kForever;
     const SimulatedBroker& leader = cluster_.broker(unrelated.leader);
     for (const protocol::Instant end = world_.now + kReactionTimeMax; world_.now < end; cluster_.step()) {
