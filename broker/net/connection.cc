@@ -232,7 +232,7 @@ const char* Connection::find_overdue(protocol::Instant now) {
   if (context_.dispatcher.request_bytes().is_short() && session_.sends_too_slowly(now))
     return "the client sends its request too slowly while request memory is exhausted";
   const bool holds_fetch_memory = session_.replies().fetch_memory_bytes() > kStalledFetchBytesIgnored;
-  if (holds_fetch_memory && context_.stalled.is_memory_exhausted(now) && session_.reads_too_slowly(now))
+  if (holds_fetch_memory && context_.stalled.must_close_slow_clients(now) && session_.reads_too_slowly(now))
     return "the client reads responses too slowly while fetch memory is exhausted";
   if (session_.pipeline().holds_scarce_memory() && session_.reads_too_slowly(now))
     return "the client reads responses too slowly while the memory for pipelined requests is short";

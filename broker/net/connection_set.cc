@@ -218,8 +218,8 @@ void ConnectionSet::sweep_later() {
 
 void ConnectionSet::sweep() {
   const protocol::Instant now = clock_.now();
-  stalled_->sweep(now);
   for (const auto& connection : connections_) connection->check_deadline(now);
+  stalled_->sweep(now);  // afterwards, or a spill that it retries would restart a client's transfer rate each time
   std::erase_if(closed_pipelines_, [](const auto& closed) { return !awaits_deep_pipeline(*closed); });
   tell_left_out(misbehaviour_rate_.admit_left_out(now));
 }

@@ -22,10 +22,14 @@ inline constexpr std::chrono::seconds kParkedHangupCheckAfter{3};
 /// next response, which is the clients' default request.timeout.ms.
 inline constexpr std::chrono::seconds kHalfClosedWaitMax{30};
 
-/// While more than half of the fetch memory is in use, a response gives its part back once its socket has been full for
-/// this long, or for the shorter time while a fetch waits. A fast client takes a response sooner.
+/// While more than half of the fetch memory is in use, a response gives its part back this long after its socket was
+/// first full, or after the shorter time while fetches wait in vain.
 inline constexpr std::chrono::milliseconds kSpillDelay{500};
 inline constexpr std::chrono::milliseconds kSpillDelayWhileShort{10};
+/// Each time that fast clients have returned this much by reading, waiting fetches are taken to advance for another
+/// kSpillDelayWhileShort, up to the maximum. It is what one of them queues for.
+inline constexpr std::size_t kReturnedBytesPerSpillDelay = std::size_t{1} << 20;
+inline constexpr std::chrono::milliseconds kSpillPostponementMax{100};
 inline constexpr std::chrono::seconds kSpillRetryDelay{1};
 /// A connection may keep this much fetch memory, because a block of the spill file would cost more.
 inline constexpr std::size_t kStalledFetchBytesIgnored = 4096;
@@ -34,17 +38,19 @@ inline constexpr std::size_t kStalledFetchBytesIgnored = 4096;
 inline constexpr std::size_t kSpillBlockBytes = std::size_t{64} << 10;
 inline constexpr std::uint64_t kSpillBytesMax = std::uint64_t{4} << 30;
 inline constexpr std::uint64_t kSpillFreeSpaceDivisor = 8;
+/// The file is at most this many times the size of its blocks in use. A tighter file would move blocks more often.
+inline constexpr std::size_t kSpillSizeFactorMax = 2;
+/// While a socket takes all that was read back, each read doubles up to this, because it costs rounds of the loop.
+inline constexpr std::size_t kSpillLoadedBlocksMax = 16;
 
 /// TLS keeps the encrypted copy of a write while the socket is full. Writes are this small while fetch memory is
 /// scarce.
 inline constexpr std::size_t kScarceTlsWriteBytesMax = std::size_t{32} << 10;
 
-/// When fetches have waited for memory this long, the broker warns, and closes slow clients that still hold some.
+/// When fetches have waited for memory this long, the broker warns. It then closes slow clients that still hold some,
+/// if the last write to the spill file has failed, or has also taken this long.
 inline constexpr std::chrono::seconds kFetchMemoryExhaustedAfter{2};
 inline constexpr std::chrono::minutes kFetchMemoryLogInterval{1};
-
-/// A mapped page takes a page table entry of this fraction of its size.
-inline constexpr std::size_t kMappedBytesPerPageTableByte = 512;
 
 /// A write of this much of a response counts as activity for the idle timeout. A kernel frees more than that at a time.
 inline constexpr std::size_t kResponseProgressBytesMin = 1024;

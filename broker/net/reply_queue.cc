@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "broker/limits.h"
-#include "broker/net/limits.h"
 #include "protocol/base/check.h"
 
 namespace braid::broker {
@@ -53,6 +52,7 @@ void ReplyQueue::fulfil(ReplySlot slot, Reply reply, Instant now) {
 void ReplyQueue::skip(ReplySlot slot, Instant now) { fulfil(slot, Reply{}, now); }
 
 std::size_t ReplyQueue::gather(std::span<protocol::ByteView> out) const {
+  check(released_count_ == 0, "only a reply that has its bytes is gathered");
   std::size_t count = 0;
   std::size_t already_sent = sent_of_first_;
   SentHoles sent_holes = sent_holes_of_first_;
@@ -101,34 +101,47 @@ std::size_t ReplyQueue::sendable_count() const {
   return static_cast<std::size_t>(std::ranges::find(slots_, false, &Slot::ready) - slots_.begin());
 }
 
-void ReplyQueue::for_each_copied_piece(const std::function<void(std::size_t, protocol::ByteView)>& visit) const {
-  std::size_t distance = 0;
-  std::vector<protocol::ByteView> pieces;
-  for (std::size_t index = 0, count = sendable_count(); index < count; ++index) {
-    const Reply& reply = slots_[index].reply;
-    const std::size_t sent_bytes = index == 0 ? sent_of_first_ : 0;
-    if (reply.memory.empty()) {
-      distance += slots_[index].size_bytes - sent_bytes;
-      continue;
-    }
-    pieces.resize(2 * reply.holes.size() + 1);
-    for (const protocol::ByteView piece : std::span(pieces).first(pieces_of(reply, sent_bytes, pieces))) {
-      if (reply.files.find(piece) == nullptr) visit(distance, piece);
-      distance += piece.size();
-    }
+void ReplyQueue::trim() {
+  for (Slot& slot : slots_) {
+    Reply& reply = slot.reply;
+    std::size_t owned = reply.frame.size() + reply.holes.size() * sizeof(protocol::Hole);
+    for (const protocol::RecycledBytes& records : reply.memory) owned += records.size();
+    if (reply.share.bytes() <= owned) continue;
+    fetch_memory_bytes_ -= reply.share.bytes() - owned;
+    reply.share.become(owned);
   }
 }
 
-void ReplyQueue::release_copies(std::size_t count) {
-  for (std::size_t index = 0; index < count; ++index) {
-    Reply& reply = slots_[index].reply;
-    reply.memory.clear();
-    const std::size_t page_table_bytes =
-        reply.files.empty() ? 0 : slots_[index].size_bytes / kMappedBytesPerPageTableByte;
-    const std::size_t needed = reply.frame.size() + reply.holes.size() * sizeof(protocol::Hole) + page_table_bytes;
-    const std::size_t spare = reply.share.bytes() - std::min(reply.share.bytes(), needed);
-    reply.share.become(reply.share.bytes() - spare);
-    fetch_memory_bytes_ -= spare;
+UnsavedOutput ReplyQueue::unsaved_output() const {
+  UnsavedOutput output;
+  output.reply_count = sendable_count();
+  while (output.reply_count > released_count_ && slots_[output.reply_count - 1].reply.share.bytes() == 0)
+    --output.reply_count;
+  std::size_t skipped_bytes = released_count_ == 0 ? sent_of_first_ : 0;
+  std::vector<protocol::ByteView> pieces;
+  for (std::size_t index = released_count_; index < output.reply_count; ++index) {
+    const Reply& reply = slots_[index].reply;
+    pieces.resize(2 * reply.holes.size() + 1);
+    for (const protocol::ByteView piece : std::span(pieces).first(pieces_of(reply, 0, pieces))) {
+      const std::size_t sent_bytes = std::min(skipped_bytes, piece.size());
+      skipped_bytes -= sent_bytes;
+      if (sent_bytes == piece.size()) continue;
+      const bool is_mapped = reply.files.find(piece) != nullptr;
+      if (is_mapped) output.sent_bytes += sent_bytes;
+      output.pieces.push_back({is_mapped ? piece : piece.subspan(sent_bytes), is_mapped});
+    }
+  }
+  return output;
+}
+
+void ReplyQueue::release(std::size_t count) {
+  for (; released_count_ < count; ++released_count_) {
+    Reply& reply = slots_[released_count_].reply;
+    fetch_memory_bytes_ -= reply.share.bytes();
+    reply.share.reset();
+    reply.frame = protocol::Bytes();
+    reply.holes = std::vector<protocol::Hole>();
+    reply.memory = std::vector<protocol::RecycledBytes>();
   }
 }
 
@@ -149,6 +162,7 @@ void ReplyQueue::pop(Instant now) {
   recycle(std::move(first.reply));
   slots_.pop_front();
   ++first_slot_;
+  if (released_count_ > 0) --released_count_;
   if (slots_.capacity() > kShallowPipelineRequestsMax && slots_.size() <= slots_.capacity() / 4)
     slots_.set_capacity(slots_.capacity() / 2);
 }
@@ -156,7 +170,7 @@ void ReplyQueue::pop(Instant now) {
 void ReplyQueue::look_at_first(Instant now) {
   while (!slots_.empty() && slots_.front().ready) {
     slots_.front().track.first_at = now;
-    if (!slots_.front().reply.empty()) return;
+    if (slots_.front().size_bytes > 0) return;
     pop(now);
   }
 }

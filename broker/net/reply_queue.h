@@ -4,16 +4,23 @@
 #include <boost/circular_buffer.hpp>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <span>
 #include <vector>
 
 #include "broker/api/reply.h"
 #include "broker/metrics/request_counters.h"
+#include "broker/net/spill_file.h"
 #include "protocol/base/bytes.h"
 
 namespace braid::broker {
+
+/// What must be saved so that the replies of a queue can return their fetch memory.
+struct UnsavedOutput {
+  std::vector<UnsentPiece> pieces;
+  std::size_t sent_bytes = 0;   // of the first piece: a mapped one stays whole, because it consists of whole batches
+  std::size_t reply_count = 0;  // for ReplyQueue::release()
+};
 
 /// Replies of one connection leave in the order of its requests, whatever the order in which they become ready. A pure
 /// state machine: whoever owns the socket sends what gather() shows. One thread.
@@ -34,24 +41,26 @@ class ReplyQueue {
   void skip(ReplySlot slot, protocol::Instant now = {});
 
   /// Bytes that may leave now, in order, as at most `out.size()` buffers; how many were set. Valid until the next call
-  /// that is not const. A reply with mapped files is gathered alone.
+  /// that is not const. A reply with mapped files is gathered alone. The first reply must not have been released.
   std::size_t gather(std::span<protocol::ByteView> out) const;
-  /// So many of the gathered bytes have left. Returns how many replies are now complete.
+  /// So many bytes have left. Returns how many replies are now complete.
   std::size_t sent(std::size_t bytes, protocol::Instant now = {});
 
-  /// The files of the reply that gather() begins with. Requires has_output().
+  /// The files of the first reply. Requires has_output().
   const storage::MappingSet& first_files() const { return slots_.front().reply.files; }
   /// That reply's first hole that is not wholly sent, and those that begin within `bytes` after it.
   std::vector<protocol::ByteView> next_holes(std::size_t bytes) const;
 
+  /// Returns the fetch memory that the replies have reserved beyond what they own. The page tables of mapped records
+  /// belong to their mappings, which have their own limit.
+  void trim();
+  /// The output behind the released replies, up to the last reply that holds fetch memory and may leave. The pieces are
+  /// valid until their reply is sent or released.
+  UnsavedOutput unsaved_output() const;
+  /// The first `count` replies free their bytes and their fetch memory, and keep only their size and their files.
+  void release(std::size_t count);
   /// How many replies at the front are ready.
   std::size_t sendable_count() const;
-  /// For those of them that own records: calls `visit` with each unsent piece that is not in a mapped file, and with
-  /// its distance from the next byte to send. The pieces are valid until their reply is sent or released.
-  void for_each_copied_piece(const std::function<void(std::size_t, protocol::ByteView)>& visit) const;
-  /// Frees the records that the first `count` replies own, and returns all fetch memory that they can spare. The caller
-  /// has saved those pieces, and must not read what gather() shows in their place.
-  void release_copies(std::size_t count);
 
   /// Whether `test` is true for the files of any reply that is not wholly sent.
   template <class Test>
@@ -62,7 +71,8 @@ class ReplyQueue {
   bool has_output() const;
   /// What is left of the first reply. Requires has_output().
   std::size_t first_unsent_bytes() const { return slots_.front().size_bytes - sent_of_first_; }
-  /// The part of fetch.memory.bytes that the ready replies hold.
+  /// The part of fetch.memory.bytes that the first reply holds, and that all ready replies hold.
+  std::size_t first_fetch_memory_bytes() const { return slots_.front().reply.share.bytes(); }
   std::size_t fetch_memory_bytes() const { return fetch_memory_bytes_; }
   std::size_t in_flight() const { return slots_.size(); }         // reserved and not yet sent whole
   std::size_t unfulfilled() const { return unfulfilled_count_; }  // of them, not ready
@@ -75,8 +85,8 @@ class ReplyQueue {
  private:
   struct Slot {
     bool ready = false;
-    Reply reply;                 // empty when ready: there is none
-    std::size_t size_bytes = 0;  // of the reply; until that is ready, what the request holds
+    Reply reply;
+    std::size_t size_bytes = 0;  // of the reply, or 0 if there is none; until that is ready, what the request holds
     RequestTrack track;
   };
 
@@ -91,6 +101,7 @@ class ReplyQueue {
   std::uint64_t first_slot_ = 0;   // number of slots_.front()
   std::size_t sent_of_first_ = 0;  // bytes
   SentHoles sent_holes_of_first_;
+  std::size_t released_count_ = 0;  // of the slots at the front
   std::size_t unfulfilled_count_ = 0;
   std::size_t queued_bytes_ = 0;
   std::size_t fetch_memory_bytes_ = 0;

@@ -37,35 +37,35 @@ TEST(ReplyQueue, HoldsBackWhatIsReadyBeforeItsTurn) {
   EXPECT_EQ(queue.unfulfilled(), 0U);
 }
 
-TEST(ReplyQueue, ReturnsFetchMemoryOnceItsCopiesAreSaved) {
+TEST(ReplyQueue, ReturnsFetchMemoryOnceItsOutputIsSaved) {
   constexpr std::size_t kRecordBytes = 10'000;
   ByteBudget budget(1 << 20);
   RequestCounters counters;
   ReplyQueue queue(counters);
   Reply fetched = reply("headtail");
-  fetched.holes.push_back({4, fetched.memory.emplace_back(kRecordBytes)});
+  fetched.holes.push_back({4, fetched.memory.emplace_back(kRecordBytes, std::byte{'r'})});
   fetched.share = ByteShare(budget, 0);
   fetched.share.become(kRecordBytes);
   queue.fulfil(queue.reserve(), reply("abc"));
   queue.fulfil(queue.reserve(), std::move(fetched));
-  queue.reserve();
+  queue.fulfil(queue.reserve(), reply("kept"));
   queue.sent(1);
   EXPECT_EQ(queue.fetch_memory_bytes(), kRecordBytes);
 
-  using Pieces = std::vector<std::pair<std::size_t, std::size_t>>;
-  Pieces pieces;
-  const auto note = [&](std::size_t distance, protocol::ByteView piece) {
-    pieces.emplace_back(distance, piece.size());
+  const auto unsaved = [&queue] {
+    std::string text;
+    for (const UnsentPiece& piece : queue.unsaved_output().pieces) text += protocol::as_text(piece.bytes);
+    return text;
   };
-  queue.for_each_copied_piece(note);
-  ASSERT_EQ(queue.sendable_count(), 2U);
-  queue.release_copies(2);
-  queue.for_each_copied_piece(note);
-  EXPECT_EQ(pieces, (Pieces{{2, 4}, {6, kRecordBytes}, {6 + kRecordBytes, 4}})) << "each piece once";
-  EXPECT_LT(budget.used_bytes(), 100U);
-  EXPECT_EQ(queue.fetch_memory_bytes(), budget.used_bytes());
-  EXPECT_EQ(queue.sent(10 + kRecordBytes), 2U);
+  queue.trim();
+  EXPECT_EQ(budget.used_bytes(), kRecordBytes) << "it owns the records";
+  EXPECT_EQ(unsaved(), "bchead" + std::string(kRecordBytes, 'r') + "tail");
+  ASSERT_EQ(queue.unsaved_output().reply_count, 2U);
+  queue.release(2);
+  EXPECT_EQ(unsaved(), "");
   EXPECT_EQ(queue.fetch_memory_bytes() + budget.used_bytes(), 0U);
+  EXPECT_EQ(queue.sent(10 + kRecordBytes), 2U);
+  EXPECT_EQ(gathered(queue), "kept");
 }
 
 TEST(ReplyQueue, GoesOnWhereTheSocketStopped) {

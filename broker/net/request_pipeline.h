@@ -56,7 +56,8 @@ class RequestPipeline {
   /// This many of the gathered bytes have left. Returns how many responses are complete with them.
   std::size_t sent(std::size_t bytes, protocol::Instant now);
   /// See ReplyQueue. The responses still count as unsent, so the pipeline gets no room by it.
-  void release_copies(std::size_t count) { replies_.release_copies(count); }
+  void trim_replies() { replies_.trim(); }
+  void release_replies(std::size_t count) { replies_.release(count); }
 
   const ReplyQueue& replies() const { return replies_; }
   /// Whether a request has started and not completed.

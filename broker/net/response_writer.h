@@ -19,7 +19,7 @@ namespace braid::broker {
 ///
 /// - It never blocks the loop. While another thread uses the disk for it, it writes nothing, so the responses that this
 ///   thread reads stay in place.
-/// - Spilled bytes are known by their position in the output. The queue's views of them are stale, and are never read.
+/// - The spilled bytes are the beginning of the output: what is left of the replies that the queue has released.
 class ResponseWriter final : private StalledOutput {
  public:
   class Owner {
@@ -39,16 +39,17 @@ class ResponseWriter final : private StalledOutput {
   /// Writes some of the output, of which there must be some. The caller reports the bytes to the pipeline before the
   /// next call. Returns 0 if the socket is full, or if awaits_disk().
   protocol::Result<std::size_t> write();
-  bool awaits_disk() const { return disk_ == Disk::kAwaited; }
+  bool awaits_disk() const { return disk_ == Disk::kLoading || disk_ == Disk::kSpilling; }
   /// After an error: why records could not be read from their file. Empty if the socket failed.
   const std::string& read_failure() const { return read_failure_; }
-  /// Frees its part of the spill file. No write follows.
+  /// Frees the unsent responses, and its part of the spill file. No write follows.
   void close();
 
  private:
   enum class Disk : std::uint8_t {
     kUnused,
-    kAwaited,
+    kLoading,
+    kSpilling,
     kReloaded,  // the next write proceeds unchecked, so that it makes progress however short memory is
     kClosed,
   };
@@ -57,20 +58,20 @@ class ResponseWriter final : private StalledOutput {
   protocol::Result<std::size_t> write_from_memory();
   protocol::Result<std::size_t> write_from_files();
   protocol::Result<std::size_t> write_spilled();
-  /// Gathers the output that may be written now. It ends before the next spilled byte.
-  std::span<const protocol::ByteView> gather(std::span<protocol::ByteView> pieces) const;
-  void await_disk();
+  /// The pieces begin with the next byte to send. They belong to the first reply if that has files.
+  protocol::Result<std::size_t> write_pieces(std::span<protocol::ByteView> pieces);
+  void await_disk(Disk work);
   /// Returns false if the writer was closed while it waited.
   bool resume(Owner& owner, Disk next);
   void reload();
   void load_spilled();
-  bool release_memory() override;
+  bool trim() override;
+  void spill() override;
 
   Stream& stream_;
   RequestPipeline& pipeline_;
   const ConnectionContext& context_;
   std::weak_ptr<Owner> owner_;
-  std::uint64_t position_ = 0;        // all bytes that were written
   std::unique_ptr<Spilled> spilled_;  // null unless there are spilled bytes to send
   Disk disk_ = Disk::kUnused;
   std::string read_failure_;

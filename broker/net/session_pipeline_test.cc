@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <array>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <list>
@@ -71,6 +72,19 @@ TEST_F(SessionPipelineTest, StartsThousandsOfSmallRequests) {
     EXPECT_EQ(session.replies().unfulfilled(), 4000U);
     EXPECT_TRUE(session.wants_input());
   }
+}
+
+TEST_F(SessionPipelineTest, StartsNoRequestBeforeTheThrottleTimeOfAResponseHasPassed) {
+  Session& session = connect();
+  send(session, ApiKey::kOffsetFetch, 2);
+  Reply throttled = new_reply(10);
+  throttled.throttle_ms = 50;
+  session.complete(ReplySlot{0}, std::move(throttled), {});
+  session.resume(protocol::Instant(std::chrono::milliseconds(49)));
+  EXPECT_TRUE(session.is_muted());
+  EXPECT_EQ(session.replies().in_flight(), 1U);
+  session.resume(protocol::Instant(std::chrono::milliseconds(50)));
+  EXPECT_EQ(session.replies().in_flight(), 2U);
 }
 
 TEST_F(SessionPipelineTest, AnInvalidRequestEndsTheSessionAfterTheEarlierOnesHaveCompleted) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstring>
 #include <string_view>
 
 #include "broker/net/limits.h"
@@ -9,39 +10,70 @@
 
 namespace braid::broker {
 
+using protocol::ByteView;
 using protocol::Result;
 
-Result<std::vector<SpilledExtent>> SpillFile::write(std::span<const UnsentPiece> pieces) {
-  Result<std::vector<SpilledExtent>> extents = copy(pieces);
-  close_if_unused();
-  return extents;
-}
+namespace {
 
-Result<std::vector<SpilledExtent>> SpillFile::copy(std::span<const UnsentPiece> pieces) {
-  std::size_t total_bytes = 0;
-  for (const UnsentPiece& piece : pieces) total_bytes += piece.bytes.size();
-  const std::size_t wanted_blocks = (total_bytes + kSpillBlockBytes - 1) / kSpillBlockBytes;
-  TRY_DO(open());
-  TRY_DO(grow(wanted_blocks));
+/// A block begins with one of these for each piece. The bytes of the pieces that are not mapped follow.
+struct StoredPiece {
+  const std::byte* mapped = nullptr;
+  std::size_t size_bytes = 0;
+};
 
-  std::vector<SpilledExtent> extents;
-  std::size_t copied_bytes = 0;
-  for (auto [position, rest] : pieces) {
+struct PackedBlock {
+  std::vector<StoredPiece> table;
+  std::vector<ByteView> copied;
+  std::size_t stored_bytes = 0;
+  std::size_t output_bytes = 0;
+};
+
+std::vector<PackedBlock> pack_into_blocks(std::span<const UnsentPiece> pieces) {
+  std::vector<PackedBlock> blocks;
+  for (auto [rest, is_mapped] : pieces) {
     while (!rest.empty()) {
-      const std::uint32_t block = free_blocks_[free_blocks_.size() - 1 - copied_bytes / kSpillBlockBytes];
-      const auto begin = static_cast<std::uint32_t>(copied_bytes % kSpillBlockBytes);
-      const protocol::ByteView part = rest.first(std::min(rest.size(), kSpillBlockBytes - begin));
-      TRY_DO(file_->write(std::uint64_t{block} * kSpillBlockBytes + begin, part));
-      if (begin == 0 || extents.back().end_position() != position) extents.push_back({position, block, begin});
-      extents.back().size_bytes += static_cast<std::uint32_t>(part.size());
-      extents.back().crc = protocol::crc32c(part, extents.back().crc);
-      rest = rest.subspan(part.size());
-      position += part.size();
-      copied_bytes += part.size();
+      if (blocks.empty() || blocks.back().stored_bytes + sizeof(StoredPiece) >= kSpillBlockBytes) blocks.emplace_back();
+      PackedBlock& block = blocks.back();
+      if (is_mapped || block.table.empty() || block.table.back().mapped != nullptr) {
+        block.table.push_back({is_mapped ? rest.data() : nullptr, 0});
+        block.stored_bytes += sizeof(StoredPiece);
+      }
+      const std::size_t bytes = is_mapped ? rest.size() : std::min(rest.size(), kSpillBlockBytes - block.stored_bytes);
+      if (!is_mapped) {
+        block.copied.push_back(rest.first(bytes));
+        block.stored_bytes += bytes;
+      }
+      block.table.back().size_bytes += bytes;
+      block.output_bytes += bytes;
+      rest = rest.subspan(bytes);
     }
   }
-  free_blocks_.resize(free_blocks_.size() - wanted_blocks);
-  return extents;
+  return blocks;
+}
+
+}  // namespace
+
+Result<std::vector<SpilledBlock>> SpillFile::write(std::span<const UnsentPiece> pieces) {
+  std::vector<SpilledBlock> blocks;
+  const Result<void> saved = save(pieces, blocks);
+  if (saved.has_value()) return blocks;
+  TRY_DO(release(blocks));
+  return saved.error();
+}
+
+Result<void> SpillFile::save(std::span<const UnsentPiece> pieces, std::vector<SpilledBlock>& blocks) {
+  std::vector<PackedBlock> packed = pack_into_blocks(pieces);
+  TRY_DO(open());
+  TRY_DO(grow(packed.size()));
+  for (PackedBlock& each : packed) {
+    each.copied.insert(each.copied.begin(), std::as_bytes(std::span(each.table)));
+    std::uint32_t crc = 0;
+    for (const ByteView part : each.copied) crc = protocol::crc32c(part, crc);
+    blocks.push_back({++last_id_, each.output_bytes, static_cast<std::uint32_t>(each.table.size()),
+                      static_cast<std::uint32_t>(each.stored_bytes), crc});
+    TRY_DO(file_->write(place(last_id_), each.copied));
+  }
+  return protocol::ok();
 }
 
 Result<void> SpillFile::open() {
@@ -55,36 +87,72 @@ Result<void> SpillFile::open() {
 }
 
 Result<void> SpillFile::grow(std::size_t wanted_blocks) {
-  if (free_blocks_.size() >= wanted_blocks) return protocol::ok();
-  const auto count = static_cast<std::uint32_t>(block_count_ + wanted_blocks - free_blocks_.size());
+  if (free_places_.size() >= wanted_blocks) return protocol::ok();
+  const std::size_t count = places_.size() + wanted_blocks;
   TRY(const storage::DiskSpace space, directory_->space());
-  const std::uint64_t usable_bytes = space.available_bytes + std::uint64_t{block_count_} * kSpillBlockBytes;
-  if (std::uint64_t{count} * kSpillBlockBytes > std::min(kSpillBytesMax, usable_bytes / kSpillFreeSpaceDivisor))
+  const std::uint64_t usable_bytes = space.available_bytes + ids_.size() * kSpillBlockBytes;
+  if (count * kSpillBlockBytes > std::min(kSpillBytesMax, usable_bytes / kSpillFreeSpaceDivisor))
     return storage::file_error(ENOSPC);
-  for (std::uint32_t block = count; block > block_count_; --block) free_blocks_.push_back(block - 1);
-  block_count_ = count;
+  for (std::size_t index = ids_.size(); index < count; ++index) free_places_.insert(index);
+  ids_.resize(count);
   return protocol::ok();
 }
 
-Result<protocol::RecycledBytes> SpillFile::read(const SpilledExtent& extent) {
-  if (!file_) return storage::file_error(EIO);  // the connection has closed since it asked
-  protocol::RecycledBytes bytes(extent.size_bytes);
-  TRY(const std::size_t count, file_->read(std::uint64_t{extent.block} * kSpillBlockBytes + extent.begin, bytes));
-  if (count < bytes.size() || protocol::crc32c(bytes) != extent.crc) return storage::file_error(EIO);
-  return bytes;
+std::uint64_t SpillFile::place(std::uint64_t id) {
+  const std::size_t index = free_places_.extract(free_places_.begin()).value();
+  ids_[index] = id;
+  places_[id] = index;
+  return index * kSpillBlockBytes;
 }
 
-void SpillFile::release(std::uint32_t block) {
-  free_blocks_.push_back(block);
-  close_if_unused();
+Result<std::vector<LoadedBlock>> SpillFile::read(std::span<const SpilledBlock> blocks) {
+  std::vector<LoadedBlock> loaded(blocks.size());
+  for (std::size_t index = 0; index < blocks.size(); ++index) {
+    TRY(loaded[index], load(blocks[index]));
+  }
+  return loaded;
 }
 
-void SpillFile::close_if_unused() {
-  if (free_blocks_.size() < block_count_) return;
+Result<LoadedBlock> SpillFile::load(const SpilledBlock& block) {
+  const auto found = places_.find(block.id);
+  if (found == places_.end()) return storage::file_error(EIO);  // the connection has closed since it asked
+  LoadedBlock loaded{protocol::RecycledBytes(block.stored_bytes), {}};
+  TRY(const std::size_t count, file_->read(found->second * kSpillBlockBytes, loaded.memory));
+  if (count < block.stored_bytes || protocol::crc32c(loaded.memory) != block.crc) return storage::file_error(EIO);
+  const std::byte* next_copied = loaded.memory.data() + block.piece_count * sizeof(StoredPiece);
+  for (std::size_t index = 0; index < block.piece_count; ++index) {
+    StoredPiece piece;
+    std::memcpy(&piece, loaded.memory.data() + index * sizeof piece, sizeof piece);
+    loaded.pieces.emplace_back(piece.mapped != nullptr ? piece.mapped : next_copied, piece.size_bytes);
+    if (piece.mapped == nullptr) next_copied += piece.size_bytes;
+  }
+  return loaded;
+}
+
+Result<void> SpillFile::release(std::span<const SpilledBlock> blocks) {
+  for (const SpilledBlock& block : blocks) free_places_.insert(places_.extract(block.id).mapped());
+  if (!places_.empty()) return shrink();
   file_.reset();
   directory_.reset();
-  free_blocks_ = std::vector<std::uint32_t>();
-  block_count_ = 0;
+  ids_ = std::vector<std::uint64_t>();
+  free_places_.clear();
+  return protocol::ok();
+}
+
+Result<void> SpillFile::shrink() {
+  const std::size_t count_max = kSpillSizeFactorMax * places_.size();
+  if (ids_.size() <= count_max) return protocol::ok();
+  for (; ids_.size() > count_max; ids_.pop_back())
+    if (free_places_.erase(ids_.size() - 1) == 0) TRY_DO(move_last_block());
+  return file_->truncate(ids_.size() * kSpillBlockBytes);
+}
+
+Result<void> SpillFile::move_last_block() {
+  protocol::RecycledBytes bytes(kSpillBlockBytes);
+  TRY(const std::size_t count, file_->read((ids_.size() - 1) * kSpillBlockBytes, bytes));
+  TRY_DO(file_->write(*free_places_.begin() * kSpillBlockBytes, ByteView(bytes).first(count)));
+  place(ids_.back());
+  return protocol::ok();
 }
 
 }  // namespace braid::broker

@@ -4,7 +4,9 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
 #include <span>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -15,25 +17,31 @@
 
 namespace braid::broker {
 
-/// Bytes that a connection has still to send. The position counts all bytes of its output.
+/// Bytes that a connection has still to send. Of those in a mapped file, only the view is saved, so the mapping must
+/// outlive the block.
 struct UnsentPiece {
-  std::uint64_t position = 0;
   protocol::ByteView bytes;
+  bool is_mapped = false;
 };
 
-/// Such bytes in the spill file. They lie within one block.
-struct SpilledExtent {
-  std::uint64_t position = 0;
-  std::uint32_t block = 0;
-  std::uint32_t begin = 0;  // in the block
-  std::uint32_t size_bytes = 0;
+/// Consecutive pieces in the spill file.
+struct SpilledBlock {
+  std::uint64_t id = 0;          // never reused
+  std::size_t output_bytes = 0;  // of its pieces
+  std::uint32_t piece_count = 0;
+  std::uint32_t stored_bytes = 0;
   std::uint32_t crc = 0;  // a block that the disk has lost would otherwise show another client's records
+};
 
-  std::uint64_t end_position() const { return position + size_bytes; }
+/// A block that was read back. Each mapped piece is whole. The others lie in `memory`, and may be joined or split.
+struct LoadedBlock {
+  protocol::RecycledBytes memory;
+  std::vector<protocol::ByteView> pieces;
 };
 
 /// The temporary file that holds the unsent responses of slow clients. It has no name, is never fsynced, and exists
-/// only while a block is in use. One thread, which its calls block.
+/// only while a block is in use. It shrinks by moving its last blocks into free places, because punching a hole would
+/// first write the dirty pages to the disk. One thread, which its calls block.
 class SpillFile {
  public:
   using Opener = std::function<protocol::Result<std::unique_ptr<storage::FileSystem>>()>;
@@ -41,25 +49,32 @@ class SpillFile {
   /// `open_directory` is called each time that the file is created.
   explicit SpillFile(Opener open_directory) : open_directory_(std::move(open_directory)) {}
 
-  /// Copies the pieces into blocks of their own. The extents are in the same order, and those of a block are adjacent.
-  /// Fails with ENOSPC beyond kSpillBytesMax or its part of the free space. A failed call keeps no block.
-  protocol::Result<std::vector<SpilledExtent>> write(std::span<const UnsentPiece> pieces);
-  /// Fails with EIO if the bytes are not those that were written.
-  protocol::Result<protocol::RecycledBytes> read(const SpilledExtent& extent);
-  /// Once for each block that write() has returned.
-  void release(std::uint32_t block);
+  /// Saves the pieces in blocks of their own, in the same order. Fails with ENOSPC beyond kSpillBytesMax or its part of
+  /// the free space. A failed call keeps no block.
+  protocol::Result<std::vector<SpilledBlock>> write(std::span<const UnsentPiece> pieces);
+  /// Fails with EIO if a block is not as it was written, or was released.
+  protocol::Result<std::vector<LoadedBlock>> read(std::span<const SpilledBlock> blocks);
+  /// Once for each block that write() has returned. After an error, the blocks are free, but the file has not shrunk.
+  protocol::Result<void> release(std::span<const SpilledBlock> blocks);
 
  private:
   protocol::Result<void> open();
   protocol::Result<void> grow(std::size_t wanted_blocks);
-  protocol::Result<std::vector<SpilledExtent>> copy(std::span<const UnsentPiece> pieces);
-  void close_if_unused();
+  /// Adds each block to `blocks` before it writes it.
+  protocol::Result<void> save(std::span<const UnsentPiece> pieces, std::vector<SpilledBlock>& blocks);
+  protocol::Result<LoadedBlock> load(const SpilledBlock& block);
+  /// Gives the block the first free place, and returns its position in the file.
+  std::uint64_t place(std::uint64_t id);
+  protocol::Result<void> shrink();
+  protocol::Result<void> move_last_block();
 
   const Opener open_directory_;
   std::unique_ptr<storage::FileSystem> directory_;
   std::unique_ptr<storage::File> file_;
-  std::uint32_t block_count_ = 0;
-  std::vector<std::uint32_t> free_blocks_;  // taken from the back
+  std::uint64_t last_id_ = 0;
+  std::vector<std::uint64_t> ids_;  // by place; that of a free place has no meaning
+  std::set<std::size_t> free_places_;
+  std::unordered_map<std::uint64_t, std::size_t> places_;  // by id
 };
 
 }  // namespace braid::broker

@@ -1,9 +1,13 @@
 #include "broker/net/stalled_responses.h"
 
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
 #include <string>
 #include <utility>
 
 #include "broker/config/endpoint.h"
+#include "broker/limits.h"
 #include "broker/logging/log.h"
 #include "broker/net/limits.h"
 
@@ -17,31 +21,58 @@ void StalledResponses::add(StalledOutput& output) {
   if (output.is_linked()) return;
   output.stalled_at = clock_.now();
   stalled_.push_back(output);
-  if (!is_waiting_ && is_memory_scarce()) pause(kSpillDelayWhileShort);
+  check_soon();
 }
 
-void StalledResponses::release_next() {
-  while (!is_waiting_ && !stalled_.empty() && is_memory_scarce()) {
-    StalledOutput& oldest = stalled_.front();
-    if (clock_.now() - oldest.stalled_at < (fetch_bytes_.is_short() ? kSpillDelayWhileShort : kSpillDelay))
-      return pause(kSpillDelayWhileShort);
-    stalled_.pop_front();
-    is_waiting_ = oldest.release_memory();
+void StalledResponses::note_returned(std::size_t bytes) {
+  if (bytes <= kFetchShareBytesMin) return;  // such a fetch passes those that wait, and does nothing for them
+  const protocol::Instant now = clock_.now();
+  const auto gained = std::chrono::microseconds(kSpillDelayWhileShort) * static_cast<std::int64_t>(bytes) /
+                      static_cast<std::int64_t>(kReturnedBytesPerSpillDelay);
+  fetches_advance_until_ =
+      std::min<protocol::Instant>(std::max(fetches_advance_until_, now) + gained, now + kSpillPostponementMax);
+}
+
+void StalledResponses::release_memory() {
+  const protocol::Instant now = clock_.now();
+  while (StalledOutput* const output = take_due(stalled_, now))
+    if (output->trim()) trimmed_.push_back(*output);
+  const bool is_file_ready = !spilling_since_ && (!failed_at_ || now - *failed_at_ >= kSpillRetryDelay);
+  if (StalledOutput* const output = is_file_ready ? take_due(trimmed_, now) : nullptr) {
+    spilling_since_ = now;
+    output->spill();
   }
+  check_soon();
+}
+
+StalledOutput* StalledResponses::take_due(Outputs& outputs, protocol::Instant now) {
+  if (outputs.empty() || !is_memory_scarce()) return nullptr;
+  StalledOutput& oldest = outputs.front();
+  const bool is_urgent = fetch_bytes_.is_short() && now >= fetches_advance_until_;
+  if (now - oldest.stalled_at < (is_urgent ? kSpillDelayWhileShort : kSpillDelay)) return nullptr;
+  outputs.pop_front();
+  return &oldest;
+}
+
+void StalledResponses::check_soon() {
+  if ((stalled_.empty() && trimmed_.empty()) || !is_memory_scarce() || std::exchange(checks_soon_, true)) return;
+  timer_.expires_after(kSpillDelayWhileShort);
+  timer_.on_expiry([this] {
+    checks_soon_ = false;
+    release_memory();
+  });
 }
 
 void StalledResponses::spilled(const Peer& peer, const boost::system::error_code& error) {
-  if (error) {
-    if (may_log(failure_logged_at_))
-      log(LogLevel::kWarning, "net", "cannot move a slow client's responses to a temporary file",
-          {{"peer", host_and_port(peer.address, peer.port)}, {"cause", error.message()}});
-    return pause(kSpillRetryDelay);
-  }
-  if (may_log(spill_logged_at_))
+  spilling_since_.reset();
+  failed_at_ = error ? std::optional(clock_.now()) : std::nullopt;
+  if (error && may_log(failure_logged_at_))
+    log(LogLevel::kWarning, "net", "cannot move a slow client's responses to a temporary file",
+        {{"peer", host_and_port(peer.address, peer.port)}, {"cause", error.message()}});
+  if (!error && may_log(spill_logged_at_))
     log(LogLevel::kInfo, "net", "moved a slow client's responses to a temporary file to free fetch memory",
         {{"peer", host_and_port(peer.address, peer.port)}});
-  is_waiting_ = false;
-  release_next();
+  release_memory();
 }
 
 void StalledResponses::sweep(protocol::Instant now) {
@@ -49,20 +80,16 @@ void StalledResponses::sweep(protocol::Instant now) {
   if (is_memory_exhausted(now) && may_log(shortage_logged_at_))
     log(LogLevel::kWarning, "net", "fetches are waiting for memory",
         {{"fetch.memory.bytes", std::to_string(fetch_bytes_.limit_bytes())}});
-  release_next();
+  release_memory();
 }
 
 bool StalledResponses::is_memory_exhausted(protocol::Instant now) const {
-  return short_since_ && now - *short_since_ >= kFetchMemoryExhaustedAfter;
+  return fetch_bytes_.is_short() && short_since_ && now - *short_since_ >= kFetchMemoryExhaustedAfter;
 }
 
-void StalledResponses::pause(Timer::Duration duration) {
-  is_waiting_ = true;
-  timer_.expires_after(duration);
-  timer_.on_expiry([this] {
-    is_waiting_ = false;
-    release_next();
-  });
+bool StalledResponses::must_close_slow_clients(protocol::Instant now) const {
+  const bool hangs = spilling_since_ && now - *spilling_since_ >= kFetchMemoryExhaustedAfter;
+  return is_memory_exhausted(now) && (failed_at_ || hangs);
 }
 
 bool StalledResponses::may_log(std::optional<protocol::Instant>& logged_at) const {

@@ -3,6 +3,7 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/intrusive/list.hpp>
 #include <boost/system/error_code.hpp>
+#include <cstddef>
 #include <memory>
 #include <optional>
 
@@ -20,15 +21,18 @@ class StalledOutput
     : public boost::intrusive::list_base_hook<boost::intrusive::link_mode<boost::intrusive::auto_unlink>> {
  public:
   virtual ~StalledOutput() = default;
-  /// Returns the memory. True if that has to wait for the spill file: StalledResponses::spilled() then follows.
-  virtual bool release_memory() = 0;
+  /// Returns the memory that it can spare without the disk. True if it still holds too much.
+  virtual bool trim() = 0;
+  /// Starts to move the responses to the spill file. StalledResponses::spilled() follows, but not before this returns.
+  virtual void spill() = 0;
 
   protocol::Instant stalled_at;
 };
 
 /// Takes fetch memory back from the connections of one loop whose clients read slowly, so that such clients never hold
-/// more than half of it for long. The connection that has been stalled longest goes first. Only one at a time waits
-/// for the spill file, so a disk that hangs pins little memory. Used on the loop.
+/// more than half of it for long. The connection that has been stalled longest goes first. Each is trimmed, whatever
+/// the disk does, and is then spilled if it must be. Only one at a time waits for the spill file, so a disk that hangs
+/// pins little memory. Used on the loop.
 class StalledResponses {
  public:
   /// The references must outlive this object.
@@ -37,29 +41,40 @@ class StalledResponses {
 
   /// Does nothing if the output is listed already. It unlinks itself when it is no longer stalled.
   void add(StalledOutput& output);
-  /// Ends the wait that release_memory() has announced.
+  /// A response has been sent, and has returned this much fetch memory.
+  void note_returned(std::size_t bytes);
+  /// Ends StalledOutput::spill().
   void spilled(const Peer& peer, const boost::system::error_code& error);
   /// Must be called about once a second, because nothing announces that other connections have taken memory.
   void sweep(protocol::Instant now);
 
   /// Whether more than half of the fetch memory is in use.
   bool is_memory_scarce() const { return fetch_bytes_.used_bytes() > fetch_bytes_.limit_bytes() / 2; }
-  /// Whether fetches have been waiting for kFetchMemoryExhaustedAfter, so that releasing memory has not helped.
-  bool is_memory_exhausted(protocol::Instant now) const;
+  /// Whether fetches wait for memory that only closing slow clients can free, because the spill file fails or hangs.
+  bool must_close_slow_clients(protocol::Instant now) const;
   SpillThread& spill() const { return *spill_; }
 
  private:
-  void release_next();
-  void pause(Timer::Duration duration);
+  using Outputs = boost::intrusive::list<StalledOutput, boost::intrusive::constant_time_size<false>>;  // by stalled_at
+
+  void release_memory();
+  /// Removes the first output if it must give its memory back now. Null otherwise.
+  StalledOutput* take_due(Outputs& outputs, protocol::Instant now);
+  void check_soon();
+  bool is_memory_exhausted(protocol::Instant now) const;
   /// Whether the log line that was last written at `logged_at` may be repeated now.
   bool may_log(std::optional<protocol::Instant>& logged_at) const;
 
   const protocol::Clock& clock_;
   const ByteBudget& fetch_bytes_;
   const std::shared_ptr<SpillThread> spill_;
-  boost::intrusive::list<StalledOutput, boost::intrusive::constant_time_size<false>> stalled_;  // by stalled_at
+  Outputs stalled_;
+  Outputs trimmed_;
   Timer timer_;
-  bool is_waiting_ = false;  // for the timer or for spilled()
+  bool checks_soon_ = false;
+  protocol::Instant fetches_advance_until_;  // on the memory that fast clients return
+  std::optional<protocol::Instant> spilling_since_;
+  std::optional<protocol::Instant> failed_at_;  // if the last spill has failed
   std::optional<protocol::Instant> short_since_;
   std::optional<protocol::Instant> spill_logged_at_;
   std::optional<protocol::Instant> failure_logged_at_;
