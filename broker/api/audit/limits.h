@@ -14,5 +14,8 @@ inline constexpr std::chrono::minutes kStandaloneCommitPauseMax{1};
 inline constexpr std::size_t kStandaloneOffsetsMax = 1024;
 /// Those that a broker remembers in all: 4 to 12 MiB. The commits of further clients and groups are audited.
 inline constexpr std::size_t kStandaloneBrokerOffsetsMax = 65'536;
+/// The part of them for one client, and for all clients of one principal on one host, because a client chooses its id.
+inline constexpr std::size_t kStandaloneClientOffsetsMax = kStandaloneBrokerOffsetsMax / 8;
+inline constexpr std::size_t kStandaloneHostOffsetsMax = kStandaloneBrokerOffsetsMax / 2;
 
 }  // namespace braid::broker

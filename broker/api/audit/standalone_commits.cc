@@ -19,6 +19,7 @@ class CommitHistory final : public boost::asio::execution_context::service {
 
   struct Commit {
     std::size_t client_hash;
+    std::size_t host_hash;
     std::uint64_t connection_number;
     const protocol::OffsetCommitRequest& request;
     protocol::Instant at;
@@ -36,6 +37,8 @@ class CommitHistory final : public boost::asio::execution_context::service {
     std::uint64_t connection_number = 0;  // that committed it
   };
   struct Group {
+    std::size_t client_hash = 0;
+    std::size_t host_hash = 0;
     protocol::Instant committed_at = {};
     int progress_commits = 0;
     std::uint64_t connection_number = 0;             // that last committed a partition which was remembered already
@@ -52,6 +55,8 @@ class CommitHistory final : public boost::asio::execution_context::service {
   static Movement compare(const Group& group, const Commit& commit);
   Groups::iterator find(std::size_t hash, protocol::Instant now);
   void remember(Group& group, const Commit& commit);
+  /// Counts another position of the group, unless a limit forbids it.
+  bool take_room(const Group& group);
   Groups::iterator forget(Groups::iterator group);
   void forget_paused_groups(protocol::Instant now);
   void shutdown() override {}
@@ -59,7 +64,8 @@ class CommitHistory final : public boost::asio::execution_context::service {
   std::atomic<std::uint64_t> connection_count_ = 0;
   std::mutex mutex_;  // guards what follows
   Groups groups_;
-  std::size_t position_count_ = 0;  // of all groups, each of which has at least one
+  std::size_t position_count_ = 0;                   // of all groups, each of which has at least one
+  std::map<std::size_t, std::size_t> owned_counts_;  // of positions, by the hash of a client or a host; never 0
   protocol::Instant swept_at_;
 };
 
@@ -78,7 +84,7 @@ void CommitHistory::observe(const Commit& commit) {
   forget_paused_groups(commit.at);
   const std::size_t hash = RequestHash()(commit.client_hash, commit.request.group_id);
   auto entry = find(hash, commit.at);
-  if (entry == groups_.end()) entry = groups_.try_emplace(hash).first;
+  if (entry == groups_.end()) entry = groups_.try_emplace(hash, Group{commit.client_hash, commit.host_hash}).first;
   Group& group = entry->second;
   const Movement movement = compare(group, commit);
   if (movement.continues) group.progress_commits = std::min(group.progress_commits + 1, kAuditedProgressCommitsMax);
@@ -127,16 +133,34 @@ void CommitHistory::remember(Group& group, const Commit& commit) {
       if (const auto known = group.positions.find(hash); known != group.positions.end()) {
         known->second = position;
         group.connection_number = commit.connection_number;
-      } else if (group.positions.size() < kStandaloneOffsetsMax && position_count_ < kStandaloneBrokerOffsetsMax) {
+      } else if (take_room(group)) {
         group.positions.emplace(hash, position);
-        ++position_count_;
       }
     }
   }
 }
 
+bool CommitHistory::take_room(const Group& group) {
+  const auto has_reached = [this](std::size_t owner, std::size_t count_max) {
+    const auto count = owned_counts_.find(owner);
+    return count != owned_counts_.end() && count->second >= count_max;
+  };
+  if (group.positions.size() >= kStandaloneOffsetsMax || position_count_ >= kStandaloneBrokerOffsetsMax ||
+      has_reached(group.client_hash, kStandaloneClientOffsetsMax) ||
+      has_reached(group.host_hash, kStandaloneHostOffsetsMax))
+    return false;
+  ++position_count_;
+  for (const std::size_t owner : {group.client_hash, group.host_hash}) ++owned_counts_[owner];
+  return true;
+}
+
 CommitHistory::Groups::iterator CommitHistory::forget(Groups::iterator group) {
-  position_count_ -= group->second.positions.size();
+  const std::size_t count = group->second.positions.size();
+  position_count_ -= count;
+  for (const std::size_t owner : {group->second.client_hash, group->second.host_hash}) {
+    owned_counts_[owner] -= count;
+    if (owned_counts_[owner] == 0) owned_counts_.erase(owner);
+  }
   return groups_.erase(group);
 }
 
@@ -161,14 +185,15 @@ StandaloneCommits::StandaloneCommits(boost::asio::io_context& lane, const Client
                                      std::string_view client_id)
     : history_(boost::asio::use_service<CommitHistory>(static_cast<boost::asio::execution_context&>(lane))),
       client_hash_(hash_committer(client, client_id)),
+      host_hash_(RequestHash()(client.principal, client.host)),
       connection_number_(history_.next_connection_number()) {}
 
 bool StandaloneCommits::accept_progress(const protocol::OffsetCommitRequest& request, protocol::Instant now) {
-  return history_.accept_progress({client_hash_, connection_number_, request, now});
+  return history_.accept_progress({client_hash_, host_hash_, connection_number_, request, now});
 }
 
 void StandaloneCommits::observe(const protocol::OffsetCommitRequest& request, protocol::Instant now) {
-  history_.observe({client_hash_, connection_number_, request, now});
+  history_.observe({client_hash_, host_hash_, connection_number_, request, now});
 }
 
 }  // namespace braid::broker

@@ -39,6 +39,7 @@ class StandaloneCommits {
  private:
   CommitHistory& history_;
   const std::size_t client_hash_;
+  const std::size_t host_hash_;  // with the principal
   const std::uint64_t connection_number_;
   std::size_t deferred_count_ = 0;
 };

@@ -26,6 +26,10 @@ class StandaloneCommitsTest : public testing::Test {
     return 1;
   }
   void connect(std::string_view client_id = "app") { commits_.emplace(lane_, client_, client_id); }
+  /// Commits to this many groups.
+  void fill(std::size_t count) {
+    for (std::size_t group = 0; group < count; ++group) commit(0, 0, std::to_string(group));
+  }
   int consume() {
     int audited = 0;
     for (int offset = 0; offset < 100; ++offset) audited += commit(offset % 2, offset);
@@ -65,8 +69,33 @@ TEST_F(StandaloneCommitsTest, AuditAPartitionThatIsNotRememberedOnAnotherConnect
   EXPECT_EQ(commit(beyond + 1, 0), 1);
 }
 
+TEST_F(StandaloneCommitsTest, LeaveRoomForOtherClientsBesideOneWithManyGroups) {
+  fill(kStandaloneBrokerOffsetsMax);
+  EXPECT_EQ(consume(), 100);
+  connect("other");
+  EXPECT_EQ(consume(), 2 + kAuditedProgressCommitsMax);
+  now_ += kStandaloneCommitPauseMax + std::chrono::seconds(1);
+  connect();
+  EXPECT_EQ(consume(), 2 + kAuditedProgressCommitsMax);
+}
+
+TEST_F(StandaloneCommitsTest, LeaveRoomForOtherHostsBesideAClientThatChangesItsId) {
+  for (std::string id = "a"; id.size() <= kStandaloneBrokerOffsetsMax / kStandaloneOffsetsMax; id += 'a') {
+    connect(id);
+    fill(kStandaloneOffsetsMax);
+  }
+  EXPECT_EQ(consume(), 100);
+  client_.host = "other";
+  connect();
+  EXPECT_EQ(consume(), 2 + kAuditedProgressCommitsMax);
+}
+
 TEST_F(StandaloneCommitsTest, AuditGroupsBeyondTheLimitUntilOthersHavePaused) {
-  for (std::size_t group = 0; group < kStandaloneBrokerOffsetsMax; ++group) commit(0, 0, std::to_string(group));
+  for (std::size_t host = 0; host < kStandaloneBrokerOffsetsMax / kStandaloneOffsetsMax; ++host) {
+    fill(kStandaloneOffsetsMax);
+    client_.host = std::to_string(host);
+    connect();
+  }
   EXPECT_EQ(consume(), 100);
   now_ += kStandaloneCommitPauseMax + std::chrono::seconds(1);
   EXPECT_EQ(consume(), 2 + kAuditedProgressCommitsMax);
