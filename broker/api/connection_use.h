@@ -1,5 +1,7 @@
 #pragma once
 
+#include <string>
+
 #include "broker/api/request.h"
 #include "protocol/messages/api_key.h"
 
@@ -16,10 +18,12 @@ constexpr ConnectionUse connection_use_of(protocol::ApiKey key) {
   return is_common ? ConnectionUse::kNone : ConnectionUse::kOther;
 }
 
-/// Whether the metadata that this connection receives serves a producer alone. Sarama lets a consumer share it, even if
-/// the consumer has not used this connection yet, and its older versions do not send their name.
+/// Whether the metadata that this connection receives serves a producer alone. That is known only for librdkafka and
+/// the Java client. Sarama and franz-go, for example, share it with a consumer that may never use this connection.
 inline bool only_produces(const ClientFacts& client) {
-  return client.use == ConnectionUse::kProducing && !client.software_name.empty() && client.software_name != "sarama";
+  const std::string& name = client.software_name;
+  return client.use == ConnectionUse::kProducing &&
+         (name.ends_with("rdkafka") || name.starts_with("confluent-kafka") || name == "apache-kafka-java");
 }
 
 }  // namespace braid::broker

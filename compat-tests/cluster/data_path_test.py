@@ -186,7 +186,7 @@ class DataPath(unittest.TestCase):
             produce = ("produce", 10, {"acks": 1, "topic_data": [{"name": topic, "partition_data": [{"records": batch("x")}]}]})
             list_offsets = ("list_offsets", 6, {"replica_id": -1, "topics": []})
             for software, requests, leader in [("librdkafka", [], 2), ("librdkafka", [produce], -1), ("librdkafka", [list_offsets, produce], 2),
-                                               ("sarama", [produce], 2)]:
+                                               ("kgo", [produce], 2)]:
                 with Client(self.port[2]) as client:
                     for request in [("api_versions", 4, {"client_software_name": software, "client_software_version": "1"}), *requests]:
                         call(client, *request)

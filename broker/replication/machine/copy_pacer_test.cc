@@ -97,4 +97,28 @@ TEST(CopyPacer, ASlowLogPausesItsOwnReplicasInsteadOfThoseInAnotherLog) {
   }
 }
 
+TEST(PausedReplica, ItLetsTheStreamContinueAndThenAcknowledgesWhatItHasStored) {
+  ReplicatorFixture broker;
+  const ReplicaSession first{{}, ReplicatorFixture::kEpoch.value, 1};
+  const ReplicaSession second{{}, ReplicatorFixture::kEpoch.value, 2};
+  broker.replicator.progressed(position_in_log(1, {}), position_in_log(1, {}));  // a second directory
+  broker.start(ReplicatorFixture::kPeer);
+  broker.deliver(StreamOpen{first, {}, broker.end, broker.epochs});
+  broker.append_outcome = make_error_code(storage::StorageErrc::not_yet);
+  const StreamAppend append{first, {broker.end, storage::Offset{broker.end.value + 1}, ReplicatorFixture::kEpoch}};
+  std::chrono::milliseconds blocked{0};
+  for (; blocked < 1s && !broker.replicator.receive(ReplicatorFixture::kPeer, append); blocked += 10ms)
+    broker.wait(10ms);
+  EXPECT_LE(blocked, kStreamBlockMax + 10ms);
+
+  broker.sent.clear();
+  broker.deliver(StreamOpen{second, {}, broker.end, broker.epochs});
+  EXPECT_EQ(broker.count_sent(StreamOpened{}), 0);
+  broker.wait(kSessionPause + kReplicaTick);
+  EXPECT_EQ(broker.count_sent(StreamReopen{}), 1);
+  broker.sync_position = storage::LogPosition{1};  // no further fsync ends
+  broker.deliver(StreamOpen{second, {}, broker.end, broker.epochs});
+  EXPECT_EQ(std::get<StreamAck>(broker.sent.back()).end, broker.end);
+}
+
 }  // namespace braid::broker::copy_pacer_test

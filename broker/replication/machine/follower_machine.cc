@@ -85,7 +85,7 @@ void FollowerMachine::report_to_leader(TrackedReplica& replica) {
   if (!context_.peers.contains(leader)) return;  // the leader opens a session on every new stream
   if (term.reopen_due) {
     protocol::Instant due = term.reopen_at;
-    if (!may_replace_in_place(replica.state, context_.self)) due += term.space_wait;
+    if (term.copy != Copy::kReceiving && !may_replace_in_place(replica.state, context_.self)) due += term.space_wait;
     if (context_.now < due) return context_.table.push(ReplicaTable::List::kTimed, replica);
     term.reopen_due = term.is_suspended = false;
     context_.host.send(leader, StreamReopen{replica.session(0)});
@@ -202,6 +202,12 @@ protocol::Result<void> FollowerMachine::continue_at(TrackedReplica& replica, con
     if (lacks_copy) context_.files.report_replaced_in_place(replica.key, next.start, log.end, replica.state.isr);
   } else if (next.epoch > log.last_epoch()) {
     TRY_DO(context_.logs.advance(replica.key, next));
+  } else if (replica.term.started && replica.term.end == log.end && replica.term.log_epoch == next.epoch) {
+    // After a pause, a new fsync would wait behind the whole write buffer before anything could be acknowledged.
+    replica.term.leader_start = kNoReplicaOffset;
+    replica.term.ack_due = true;
+    request_fsync(replica);
+    return protocol::ok();
   }
   if (may_repair(replica, context_.self)) replica.damaged_at = kNoReplicaOffset;
   restart_from_log(replica);
@@ -215,6 +221,7 @@ void FollowerMachine::accept_session(TrackedReplica& replica, const ReplicaSessi
   term.reported_latency_ms = 0;
   term.reopen_due = false;
   term.reset_due = needs_reset;
+  context_.table.changed(replica);
   context_.host.send(replica.state.leader, StreamOpened{session, needs_reset ? kNoReplicaOffset : term.end});
 }
 
@@ -304,9 +311,10 @@ protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const S
   note_gap_before(append.batch.base, term);
   term.end = append.batch.end;
   // A replica that has caught up still has its copy in the queue. One that is out for being slow must be measured.
-  const bool is_shared =
+  const bool is_measured =
       has_broker(replica.state.isr, context_.self) || (!is_copying && context_.table.slow_latency_ms(replica) > 0);
-  context_.table.await_write(replica, position, is_shared ? append.batch.bytes.size() : 0);
+  context_.table.await_write(replica, position,
+                             is_measured && context_.has_quick_member(replica.state) ? append.batch.bytes.size() : 0);
   if (is_copying) pacer_.appended(replica, position);
   return protocol::ok();
 }

@@ -77,12 +77,13 @@ BrokerId better_leader(ReplicatorContext& context, TrackedReplica& replica) {
     const StreamStatus* const status = status_of(context, broker);
     if (follower == nullptr || status == nullptr || !can_take_over(context, state, *follower)) continue;
     // Reachability comes first in all cases, so that they never undo each other.
-    if (status->declines_leadership) continue;
+    if (status->reaches_no_broker) continue;
     if (is_unreachable || (lacks_route && status->unreachable_leaders < unreachable)) {
       context.held_until = context.now + kRouteHoldDown * context.settings.silence_max;
       return broker;
     }
-    if (is_slow && status->unreachable_leaders <= unreachable && is_much_faster(context, replica, broker, context.self))
+    if (is_slow && status->unreachable_leaders % kHeldDownLeaders <= unreachable &&
+        is_much_faster(context, replica, broker, context.self))
       return broker;
   }
   return kNoBroker;

@@ -67,9 +67,11 @@ inline constexpr std::chrono::seconds kLatencyPeriod{3};
 
 /// A slow broker takes long to store metadata, so it gets this multiple of the usual time before it counts as outdated.
 inline constexpr int kSlowGraceFactor = 10;
-/// In multiples of ReplicatorSettings::silence_max: a broker that has handed over because of a broken link takes no
-/// leadership back for this long, since packet loss makes links fail and recover within seconds.
+/// In multiples of ReplicatorSettings::silence_max: a broker that has handed over because of a broken link does not
+/// count as better connected for this long, since packet loss makes links fail and recover within seconds. It adds the
+/// second value to the number of unreachable leaders that it reports, which earlier releases heed too.
 inline constexpr int kRouteHoldDown = 10;
+inline constexpr int kHeldDownLeaders = 1 << 20;
 
 /// In heartbeats: the time in which a stall reaches an idle peer, and the stall of its probe is reported back.
 inline constexpr int kStallReportHeartbeats = 5;

@@ -10,7 +10,7 @@ namespace braid::broker {
 
 /// Times the waits for the writes or for the fsyncs of one log, and decides whether it is persistently much slower than
 /// that of another broker. A wait lasts until the log next advances, so it excludes the time spent in a queue. It
-/// counts only in proportion to the bytes that other brokers write too, so a copy or a move never makes a log slow.
+/// counts only in proportion to the bytes that quick brokers write too, so a copy or a move never makes a log slow.
 class LogLatency {
  public:
   using Duration = std::chrono::nanoseconds;

@@ -55,7 +55,7 @@ class ReplicaTable {
   /// From now on only the waits that follow make the replica durable.
   void forget_durability(TrackedReplica& replica);
   /// Raises `durable_end` to the replica's current end once the log is as durable as the partition requires.
-  /// `shared_bytes` is the size of the batch if other brokers are writing it too, and otherwise 0.
+  /// `shared_bytes` is the size of the batch if a quick broker is writing it too, and otherwise 0.
   void await_write(TrackedReplica& replica, storage::LogPosition position, std::size_t shared_bytes);
   /// The same once the log is fsynced. It then also sets `synced` if `completes_term` is true.
   void await_fsync(TrackedReplica& replica, storage::LogPosition position, bool completes_term);
@@ -124,6 +124,8 @@ struct ReplicatorContext {
     std::chrono::nanoseconds blocked = {};  // see kStreamBlockMax
     std::optional<StreamStatus> status = {};
     protocol::Instant status_at = {};
+    bool writes_quickly = false;  // it is much faster than this broker, or too fast for that to matter
+    bool fsyncs_quickly = false;
   };
 
   const BrokerId self;
@@ -143,6 +145,14 @@ struct ReplicatorContext {
   std::chrono::milliseconds heartbeat_interval() const {
     const auto timeout = std::min(settings.stream_timeout, settings.silence_max);
     return std::min(timeout / kHeartbeatsPerStreamTimeout, kHeartbeatIntervalMax);
+  }
+
+  /// Whether another member of the ISR shows that a healthy disk can keep up with this partition's batches.
+  bool has_quick_member(const PartitionState& state) const {
+    return std::ranges::any_of(peers, [&](const auto& each) {
+      return (state.fsync ? each.second.fsyncs_quickly : each.second.writes_quickly) &&
+             has_broker(state.isr, each.first);
+    });
   }
 
   void publish(TrackedReplica& replica, ReplicaWatermarks watermarks) const {

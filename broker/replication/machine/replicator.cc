@@ -404,7 +404,7 @@ void Replicator::appended(const ReplicaKey& key, const ReplicaBatch& batch, stor
   protocol::check(replica != nullptr && replica->duty.writable, "only a writable leader appends");
   protocol::check(batch.base == replica->term.end, "every append of a leader is reported");
   replica->term.end = batch.end;
-  table.await_write(*replica, position, replica->state.isr.size() > 1 ? batch.bytes.size() : 0);
+  table.await_write(*replica, position, parts_->context.has_quick_member(replica->state) ? batch.bytes.size() : 0);
   parts_->shipper.appended(*replica, batch, position);
 }
 

@@ -16,9 +16,10 @@ void StatusExchange::send_heartbeat(BrokerId peer) const {
   // A busy stream gets it too. The stream's timeout bounds how many of them can queue.
   const auto leads = [&](BrokerId id) { return context_.host.leads_partitions(id); };
   const auto unreachable = static_cast<std::int32_t>(std::ranges::count_if(context_.contacts.unreachable(), leads));
-  const bool declines = context_.contacts.reaches_no_broker() || context_.now < context_.held_until;
+  const std::int32_t penalty = context_.now < context_.held_until ? kHeldDownLeaders : 0;
   context_.host.send(peer, StreamStatus{context_.freshness.version(), !context_.brokers.status(peer).alive,
-                                        stalls_.latencies(), unreachable, context_.contacts.cannot_call(peer), declines,
+                                        stalls_.latencies(), unreachable + penalty, context_.contacts.cannot_call(peer),
+                                        context_.contacts.reaches_no_broker(),
                                         context_.contacts.overdue(context_.heartbeat_interval())});
 }
 
@@ -43,6 +44,14 @@ void StatusExchange::announce_hand_over(const TrackedReplica& replica) const {
 }
 
 void StatusExchange::compare_disks(std::chrono::nanoseconds elapsed) {
+  const DiskLatencies own = context_.table.latencies();
+  const auto is_quicker = [](std::int64_t peer_ms, std::int64_t own_ms) {
+    return kSlowLatencyFactor * peer_ms <= std::max(own_ms, kSlowLatencyMin.count());
+  };
+  for (auto& [id, peer] : context_.peers) {
+    peer.writes_quickly = peer.status && is_quicker(peer.status->latencies.write_ms, own.write_ms);
+    peer.fsyncs_quickly = peer.status && is_quicker(peer.status->latencies.fsync_ms, own.fsync_ms);
+  }
   if (!context_.table.time_waits(elapsed, peer_latencies(false), peer_latencies(true), context_.settings)) return;
   slow_since_ = context_.table.has_slow_log() ? std::optional(slow_since_.value_or(context_.now)) : std::nullopt;
   for (auto& [key, replica] : context_.table.all()) context_.table.changed(replica);

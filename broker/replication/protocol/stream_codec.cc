@@ -48,7 +48,7 @@ auto fields(OneOf<StreamTrim> auto& m) { return std::tie(m.session, m.start); }
 auto fields(OneOf<DiskLatencies> auto& m) { return std::tie(m.write_ms, m.fsync_ms, m.write_age_ms, m.fsync_age_ms); }
 auto fields(OneOf<StreamStatus> auto& m) {
   return std::tie(m.metadata_version, m.receiver_is_fenced, m.latencies, m.unreachable_leaders, m.cannot_call_receiver,
-                  m.declines_leadership, m.overdue);
+                  m.reaches_no_broker, m.overdue);
 }
 auto fields(OneOf<StreamNewEpoch> auto& m) { return std::tie(m.session, m.metadata_version, m.leader); }
 auto fields(OneOf<StreamSlow> auto& m) { return std::tie(m.session, m.latency_ms); }

@@ -140,7 +140,7 @@ struct StreamStatus {
   DiskLatencies latencies = {};
   std::int32_t unreachable_leaders = 0;  // how many of PeerContacts::unreachable() lead partitions
   bool cannot_call_receiver = false;     // the sender's requests to the receiver fail, although this stream works
-  bool declines_leadership = false;      // it reaches no broker, or has just handed over because of a broken link
+  bool reaches_no_broker = false;        // see PeerContacts::reaches_no_broker()
   BrokerIds overdue = {};                // see PeerContacts::overdue()
 };
 

@@ -50,6 +50,7 @@ class PartialFailure {
     affected_ = {victim_};
     constexpr std::array kFailures{&PartialFailure::slow_disk,
                                    &PartialFailure::all_disks_slow,
+                                   &PartialFailure::busy_disks,
                                    &PartialFailure::copy_on_narrow_disks,
                                    &PartialFailure::full_write_buffer,
                                    &PartialFailure::stalled_disks,
@@ -107,6 +108,13 @@ class PartialFailure {
     const bool delays_writes = world_.random.percent(50);
     for (SimulatedBroker& each : cluster_.brokers) each.slowness() = {kForever, kSlowDiskLatency, delays_writes};
     return changes_nothing() ? "" : "something moved although all disks were slow";
+  }
+
+  /// The disks that hold the busy partition are saturated by it, and the others are as quick as ever.
+  std::string_view busy_disks() {
+    const BrokerIds busy = cluster_.state(0).replicas;
+    for (const BrokerId id : busy) cluster_.broker(id).slowness() = {kForever, {}, true, 3 * kTimePerEntry};
+    return changes_nothing() ? "" : "something moved because disks were busier than others";
   }
 
   /// The victim gets a new replica of the busy partition, which it could receive much faster than it can write.

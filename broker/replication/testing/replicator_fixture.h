@@ -25,6 +25,7 @@ struct ReplicatorFixture final : ReplicaLogs, ReplicaFiles, ReplicatorHost, Brok
   int changes = 0;
   int copies = 0;
   int probes = 0;
+  storage::LogPosition sync_position;
   Change append_outcome = storage::LogPosition{};
   protocol::Result<void> copy_outcome = protocol::ok();
   bool has_corrupt_header = false;
@@ -79,7 +80,7 @@ struct ReplicatorFixture final : ReplicaLogs, ReplicaFiles, ReplicatorHost, Brok
   Change trim(const ReplicaKey&, storage::Offset) override { return change(); }
   protocol::Bytes producer_snapshot(const ReplicaKey&) override { return {}; }
   Change install_producers(const ReplicaKey&, protocol::ByteView) override { return change(); }
-  storage::LogPosition sync(const ReplicaKey& /*key*/) override { return {}; }
+  storage::LogPosition sync(const ReplicaKey& /*key*/) override { return sync_position; }
   void start_read(std::uint64_t id, std::vector<CatchUpRange>, std::size_t) override { last_read = id; }
   void begin_copy(const ReplicaSession&, storage::EpochStart, bool) override { ++copies; }
   protocol::Result<void> extend_copy(const ReplicaKey&, const StreamMessage&) override { return copy_outcome; }

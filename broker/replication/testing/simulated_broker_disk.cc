@@ -8,7 +8,7 @@ namespace braid::broker {
 
 bool SimulatedBroker::completes(std::optional<protocol::Instant>& done_at) const {
   if (!done_at && world_.now < slowness_.until) done_at = world_.now + slowness_.latency;
-  if (done_at > world_.now) return false;
+  if (done_at > world_.now && world_.now < slowness_.until) return false;
   done_at.reset();
   return true;
 }
