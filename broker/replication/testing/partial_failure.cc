@@ -18,6 +18,7 @@ constexpr std::chrono::seconds kReactionTimeMax{10};
 constexpr std::chrono::seconds kObservationTime{6};  // above the shortest time for which a slow replica stays out
 constexpr std::chrono::seconds kCalmingTimeMax{60};
 constexpr std::chrono::milliseconds kSlowDiskLatency{800};
+constexpr std::chrono::milliseconds kBusyDiskLatency = kSlowLatencyMin + std::chrono::milliseconds(50);
 constexpr std::chrono::milliseconds kTimePerEntry{12};  // the clients use a third of such a disk
 constexpr std::size_t kLiveBytesMax = 400;              // what the clients write during the longest wait of such a disk
 constexpr std::chrono::seconds kBacklogTime{30};
@@ -113,8 +114,12 @@ class PartialFailure {
   /// The disks that hold the busy partition are saturated by it, and the others are as quick as ever.
   std::string_view busy_disks() {
     const BrokerIds busy = cluster_.state(0).replicas;
-    for (const BrokerId id : busy) cluster_.broker(id).slowness() = {kForever, {}, true, 3 * kTimePerEntry};
-    return changes_nothing() ? "" : "something moved because disks were busier than others";
+    for (const BrokerId id : busy)
+      cluster_.broker(id).slowness() = {kForever, kBusyDiskLatency, !cluster_.state(0).fsync};
+    const auto is_slow = [&](BrokerId id) { return cluster_.broker(id).health().is_slow; };
+    if (happens_within(kReactionTimeMax, [&] { return std::ranges::any_of(busy, is_slow); }))
+      return "a disk counted as slow because it was busier than others";
+    return {};
   }
 
   /// The victim gets a new replica of the busy partition, which it could receive much faster than it can write.
