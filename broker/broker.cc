@@ -181,10 +181,19 @@ std::string Broker::Wiring::load_metadata() {
   return {};
 }
 
-/// A dynamic setting takes precedence over the command line, so it would silently replace the requested design.
+/// A dynamic setting takes precedence over the command line, so it would silently replace the requested layout.
+/// It may replace the one of storage.layout, or a cluster could not restart after the setting was made.
 std::string Broker::Wiring::check_design() {
-  if (!required_design_) return {};
-  const std::string conflict = design_conflict(*required_design_, *parts_->metadata.image()->broker);
+  const auto image = parts_->metadata.image();
+  if (!required_design_) {
+    const std::optional<StorageDesign> named = find_design(config_.text("storage.layout"));
+    if (named && !design_conflict(*named, *image->broker).empty())
+      log(LogLevel::kWarning, "config",
+          "a dynamic value of commitlog.relocate overrides storage.layout; `braid config delete` removes it",
+          {{"storage.layout", std::string(named->name)}, {"in_effect", std::string(design_of(*image->broker).name)}});
+    return {};
+  }
+  const std::string conflict = design_conflict(*required_design_, *image->broker);
   if (conflict.empty()) return {};
   return conflict + ". To remove the setting, start without --layout and use `braid config delete`";
 }
@@ -251,7 +260,7 @@ void Broker::Wiring::log_banner() const {
        {"node.id", std::to_string(settings_.node_id)},
        {"cluster.id", facts_.cluster_id},
        {"design", std::string(design_of(*image->broker).name)},
-       {"storage.layout", settings_.storage_layout},
+       {"storage.layout", std::string(config_.text("storage.layout"))},
        {"flush.mode", std::string(image->broker->text("flush.mode"))},
        {"loops", std::to_string(loops_.size())},
        {"topics", std::to_string(image->by_name.size())},

@@ -10,6 +10,7 @@
 #include "broker/config/image_variables.h"
 #include "broker/config/listeners.h"
 #include "broker/config/secret_keys.h"
+#include "broker/config/storage_design.h"
 #include "broker/config/value.h"
 #include "broker/config/value_rule.h"
 #include "protocol/base/check.h"
@@ -126,6 +127,7 @@ LoadedConfig load_config(ConfigLayers layers) {
   image_variables.apply(loaded);
   for (const auto& [key, entry] : loaded.config.entries()) check_entry(entry, loaded);
   name_the_node_twice(loaded.config);
+  apply_layout_name(loaded);
   return loaded;
 }
 

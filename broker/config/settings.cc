@@ -11,6 +11,7 @@
 #include "broker/config/endpoint.h"
 #include "broker/config/excerpt.h"
 #include "broker/config/kafka_cluster.h"
+#include "broker/config/storage_design.h"
 #include "broker/config/value.h"
 
 namespace braid::broker {
@@ -124,7 +125,7 @@ StorageSettings storage_settings(const Config& config, ConfigProblems& problems)
   storage.flush_bytes = config.integer("flush.bytes");
   if (storage.file_bytes % kBlockBytes != 0)
     problems.add(problem_with(config, "commitlog.file.bytes", "must be a multiple of 4096"));
-  storage.layout = storage::layout_named(config.text("storage.layout"));
+  storage.layout = storage::layout_named(file_format_of(config));
   return storage;
 }
 
@@ -154,7 +155,7 @@ DerivedSettings derive_settings(const Config& config, std::string_view host_name
   if (config.integer("broker.id") >= 0 && config.integer("broker.id") != settings.node_id)
     derived.problems.add(problem_with(config, "broker.id", "differs from node.id"));
   settings.cluster_id = config.text("cluster.id");
-  settings.storage_layout = config.text("storage.layout");
+  settings.storage_layout = file_format_of(config);
   settings.flush_mode = config.text("flush.mode");
   settings.drain_max = duration(config.integer("stop.drain.max.ms"));
   settings.listen_backlog = static_cast<int>(config.integer("socket.listen.backlog.size"));

@@ -13,6 +13,30 @@ std::optional<StorageDesign> find_design(std::string_view name) {
   return std::nullopt;
 }
 
+std::string_view file_format_of(const Config& config) {
+  const std::string_view value = trimmed(config.text("storage.layout"));
+  const std::optional<StorageDesign> named = find_design(value);
+  return named ? named->layout : value;
+}
+
+void apply_layout_name(LoadedConfig& loaded) {
+  Config& config = loaded.config;
+  const ConfigEntry* const layout = config.find("storage.layout");
+  const std::optional<StorageDesign> named = layout != nullptr ? find_design(layout->value) : std::nullopt;
+  if (!named || named->relocate.empty()) return;
+  const ConfigEntry* const relocate = config.find("commitlog.relocate");
+  if (relocate != nullptr && relocate->value == named->relocate) return;
+  // A value of --default gives way to any other.
+  const auto is_default = [](const ConfigEntry* entry) { return entry->where == "--default"; };
+  if (relocate == nullptr || (is_default(relocate) && !is_default(layout))) {
+    config.set({"commitlog.relocate", std::string(named->relocate), layout->origin, layout->where});
+  } else if (is_default(layout) && !is_default(relocate)) {
+    config.set({layout->key, std::string(named->layout), layout->origin, layout->where});
+  } else {
+    loaded.problems.add(problem_text(*layout, "it contradicts " + problem_text(*relocate, "remove one of them")));
+  }
+}
+
 StorageDesign design_of(const Config& config) {
   const auto* const found = std::ranges::find_if(
       kStorageDesigns, [&](const StorageDesign& design) { return design_conflict(design, config).empty(); });
@@ -30,9 +54,11 @@ std::vector<ConfigEntry> design_entries(const StorageDesign& design) {
 
 std::string design_conflict(const StorageDesign& design, const Config& config) {
   for (const ConfigEntry& needed : design_entries(design)) {
-    if (trimmed(config.text(needed.key)) == needed.value) continue;
+    const bool is_format = needed.key == "storage.layout";
+    if ((is_format ? file_format_of(config) : trimmed(config.text(needed.key))) == needed.value) continue;
     return problem_with(config, needed.key,
-                        "--layout " + std::string(design.name) + " needs " + needed.value + "; remove one of them");
+                        "--layout " + std::string(design.name) + " needs " +
+                            (is_format ? std::string(design.name) : needed.value) + "; remove one of them");
   }
   return {};
 }

@@ -48,9 +48,9 @@ void warn_of_commit_log_key(const MetadataImage& image, std::string_view key, bo
 void warn_of_partition_layout(const MetadataImage& image) {
   warn_of_commit_log_key(image, "consumequeue.format",
                          derive_queue_setting({}, *image.broker) == storage::QueueSetting::kCompact,
-                         "consumequeue.format has no effect with storage.layout=partition, which has no ConsumeQueues");
+                         "consumequeue.format has no effect with the log per partition, which has no ConsumeQueues");
   warn_of_commit_log_key(image, "commitlog.relocate", image.broker->given("commitlog.relocate"),
-                         "commitlog.relocate has no effect with storage.layout=partition, which has no CommitLog");
+                         "commitlog.relocate has no effect with the log per partition, which has no CommitLog");
 }
 
 /// With the default settings the result lists no topic, so a new topic is no change for the stores.

@@ -8,6 +8,7 @@
 #include <map>
 #include <utility>
 
+#include "broker/config/storage_design.h"
 #include "broker/partition/store_set.h"
 #include "broker/runtime/spawn.h"
 #include "broker/tiering/admin/remote_admin.h"
@@ -39,7 +40,7 @@ StorageSettings small_storage(const Config& config) {
           .tail_bytes = given_or("commitlog.tail.bytes", 1 << 20),
           .flush_interval = std::chrono::milliseconds(500),
           .flush_bytes = 1 << 20,
-          .layout = storage::layout_named(config.text("storage.layout"))};
+          .layout = storage::layout_named(file_format_of(config))};
 }
 
 StoreParts open_metadata_store(OpenedDirectories& opened) {

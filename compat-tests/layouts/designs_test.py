@@ -1,19 +1,20 @@
-"""`braid serve --layout`: the three designs by name, and what contradicts them."""
+"""`braid serve --layout` and storage.layout: the three layouts by name, and what contradicts them."""
 
 import pathlib
 import re
 import tempfile
 import unittest
+import urllib.request
 
 from harness.broker import Broker, config_file, run, start_in_vain
 
 KEYS = ("storage.layout", "commitlog.relocate")
 
 
-def printed(*arguments):
-    done = run("serve", "--print-config", *arguments)
+def printed(*arguments, environment=None):
+    done = run("serve", "--print-config", *arguments, environment=environment or {})
     assert done.returncode == 0, done.stderr
-    return tuple(re.search(rf"(?m)^{key}\t(\w+)", done.stdout)[1] for key in KEYS)
+    return tuple(re.search(rf"(?m)^{key}\t([\w-]+)", done.stdout)[1] for key in KEYS)
 
 
 class Designs(unittest.TestCase):
@@ -42,7 +43,7 @@ class Designs(unittest.TestCase):
 
     def test_an_unknown_or_ambiguous_name_lists_the_choices(self):
         for name, message in (("commitlog", "choose shared-log or hybrid"), ("kafka", "choose shared-log, log-per-partition or hybrid"),
-                              ("", "unknown design")):
+                              ("", "unknown layout")):
             done = start_in_vain("--port", "0", "--layout", name)
             self.assertEqual(done.returncode, 2, name)
             self.assertIn(message, done.stderr)
@@ -67,6 +68,8 @@ class Designs(unittest.TestCase):
         for name in ("shared-log", None):
             with self.broker(name) as broker:
                 self.assertIn(" design=shared-log ", broker.log())
+        with Broker({"log.dirs": self.root / "data", "storage.layout": "hybrid"}) as broker:
+            self.assertRegex(broker.log(), "commitlog.relocate overrides storage.layout.* in_effect=shared-log")
 
     def test_a_directory_of_another_design_is_refused_until_it_is_converted(self):
         with self.broker("log-per-partition"):
@@ -79,6 +82,34 @@ class Designs(unittest.TestCase):
         for name in ("shared-log", "hybrid"):
             with self.broker(name, "new") as broker:
                 self.assertIn(f" design={name} ", broker.log())
+
+    def test_the_key_takes_each_name_from_each_source(self):
+        for name, relocate in (("hybrid", "auto"), ("shared-log", "space"), ("log-per-partition", "auto"), ("commitlog", "auto"), ("partition", "auto")):
+            with config_file(f"storage.layout={name}\n") as file:
+                self.assertEqual(printed(file.name), (name, relocate))
+            self.assertEqual(printed(environment={"KAFKA_STORAGE_LAYOUT": name}), (name, relocate))
+        self.assertEqual(printed("--layout", "shared-log", "--override", "storage.layout=shared-log"), ("shared-log", "space"))
+
+    def test_a_name_in_the_key_opens_the_directory_of_the_older_value(self):
+        for name, older in (("hybrid", "commitlog"), ("shared-log", "commitlog"), ("log-per-partition", "partition")):
+            with Broker({"log.dirs": self.root / name, "storage.layout": older}):
+                pass
+            with Broker({"log.dirs": self.root / name, "storage.layout": name, "http.listener": "127.0.0.1:0"}) as broker:
+                self.assertIn(f" design={name} storage.layout={name} ", broker.log())
+                self.assertNotRegex(broker.log(), "has no effect|overrides storage.layout")
+                with urllib.request.urlopen(re.search(r"monitoring at (http://[\d.:]+)", broker.log())[1] + "/metrics") as metrics:
+                    self.assertIn(f'{{layout="{older}"}}', metrics.read().decode())
+
+    def test_a_name_in_the_key_is_refused_beside_a_contradiction_but_not_beside_a_default(self):
+        for arguments, message in ((("--override", "commitlog.relocate=space"), "it contradicts commitlog.relocate=space (--override)"),
+                                   (("--layout", "shared-log"), "it contradicts commitlog.relocate=space (--layout)"),
+                                   (("--layout", "log-per-partition"), "--layout log-per-partition needs log-per-partition")):
+            done = run("serve", "--check-config", *arguments, environment={"KAFKA_STORAGE_LAYOUT": "hybrid"})
+            self.assertEqual(done.returncode, 2, message)
+            self.assertIn(f"storage.layout=hybrid (KAFKA_STORAGE_LAYOUT): {message}", done.stderr)
+        self.assertEqual(printed("--override", "storage.layout=hybrid", "--default", "commitlog.relocate=space"), ("hybrid", "auto"))
+        for option, name in (("--default", "hybrid"), ("--override", "commitlog")):
+            self.assertEqual(printed(option, f"storage.layout={name}", "--override", "commitlog.relocate=space"), ("commitlog", "space"))
 
     def test_the_shell_completes_the_names(self):
         self.assertEqual(run("--complete", "serve", "--layout", "").stdout.split(), ["hybrid", "log-per-partition", "shared-log"])

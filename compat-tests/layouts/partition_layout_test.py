@@ -83,7 +83,8 @@ class PartitionLayout(unittest.TestCase):
             with Broker({"log.dirs": self.data / actual, "storage.layout": actual}):
                 pass
             before = fingerprint(self.data)
-            self.assertIn(f"set storage.layout={actual}", start_failure(self.data / actual, configured))
+            name = "hybrid" if actual == "commitlog" else "log-per-partition"
+            self.assertIn(f"set storage.layout={name}", start_failure(self.data / actual, configured))
             self.assertEqual(fingerprint(self.data), before)
 
     def test_a_missing_segment_costs_only_its_own_offsets(self):

@@ -165,7 +165,7 @@ class AutomaticRelocation(unittest.TestCase):
 
     def test_the_partition_layout_warns_about_the_key_and_other_values_are_refused(self) -> None:
         self.start(self.data, "partition")
-        self.broker.logged(f"{KEY} has no effect with storage.layout=partition")
+        self.broker.logged(f"{KEY} has no effect with the log per partition")
         self.assertEqual(self.admin.create("t", configs={KEY: "always"}), INVALID_CONFIG)
 
 

@@ -125,7 +125,7 @@ class Formats(WithQueueFiles):
 class PartitionLayout(WithQueueFiles):
     def test_the_key_warns_and_applies_after_a_conversion_to_the_commitlog(self):
         self.create_source(configs={**INDEXED, KEY: "compact"})
-        eventually(lambda: f"{KEY} has no effect with storage.layout=partition" in self.broker.log(), "the warning")
+        eventually(lambda: f"{KEY} has no effect with the log per partition" in self.broker.log(), "the warning")
         self.fill(3)
         self.stop()
         target = self.enterContext(tempfile.TemporaryDirectory(prefix="braid-"))

@@ -85,7 +85,8 @@ TEST_P(ConversionTest, AnExceededQuotaIsAnError) {
 
 TEST_P(ConversionTest, AStoreOfTheOtherLayoutIsRefused) {
   EXPECT_EQ(open_store(source_files_, options_.target, report_).error(), make_error_code(StorageErrc::foreign));
-  EXPECT_NE(report_.error.find(std::string("set storage.layout=") + name_of(GetParam())), std::string::npos);
+  const std::string name = GetParam() == Layout::kPartition ? "log-per-partition" : "hybrid";
+  EXPECT_NE(report_.error.find("set storage.layout=" + name), std::string::npos);
 }
 
 INSTANTIATE_TEST_SUITE_P(From, ConversionTest, testing::Values(Layout::kCommitLog, Layout::kPartition),

@@ -58,11 +58,11 @@ std::optional<Layout> detect_layout(FileSystem& files) {
 
 Result<OpenedStore> open_store(FileSystem& files, const StoreOptions& options, OpenReport& report) {
   if (const std::optional<Layout> found = detect_layout(files); found && found != options.layout) {
-    const char* const designs =
-        *found == Layout::kPartition ? "--layout log-per-partition" : "--layout hybrid or --layout shared-log";
-    report.error = std::string("it has the ") + name_of(*found) + " layout, but storage.layout is " +
-                   name_of(options.layout) + "; start it with " + designs + ", set storage.layout=" + name_of(*found) +
-                   ", or use `braid convert`";
+    report.error = *found == Layout::kPartition
+                       ? "it was written with the log per partition; set storage.layout=log-per-partition or start it "
+                         "with --layout log-per-partition, or use `braid convert`"
+                       : "it was written with the hybrid or the shared log; set storage.layout=hybrid or shared-log or "
+                         "start it with --layout hybrid or --layout shared-log, or use `braid convert`";
     return make_error_code(StorageErrc::foreign);
   }
   auto opened = options.layout == Layout::kCommitLog ? open_commit_log(files, options, report)

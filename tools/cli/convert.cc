@@ -56,7 +56,7 @@ Result<storage::Conversion::Options> load_topic_options(storage::LogStore& store
   return options;
 }
 
-/// The value of storage.layout for --layout, which takes such a value or the name of a design.
+/// The value of storage.layout for --layout, which takes such a value or the name of a layout.
 std::string_view layout_value_of(std::string_view option) {
   const std::optional<StorageDesign> design = find_design(option);
   return design ? design->layout : option;
@@ -271,7 +271,7 @@ CLI::App* add_convert_command(CLI::App& app, ConvertOptions& options) {
   command->add_option("--to", options.to, "as many new data directories, each missing or empty")
       ->type_name("DIR")
       ->required();
-  command->add_option("--layout", options.layout, "the design or the storage.layout of the new directory")
+  command->add_option("--layout", options.layout, "the storage layout of the new directory")
       ->check(CLI::IsMember({"shared-log", "log-per-partition", "hybrid", "commitlog", "partition"}))
       ->required();
   command

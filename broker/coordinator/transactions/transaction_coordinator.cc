@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "broker/config/storage_design.h"
 #include "broker/coordinator/transactions/limits.h"
 #include "broker/coordinator/transactions/transaction_stores.h"
 #include "broker/metadata/applied_metadata.h"
@@ -55,18 +56,17 @@ TransactionCoordinator::TransactionCoordinator(const Dependencies& with, MarkerW
       timeout_ms_max_(with.config.integer("transaction.max.timeout.ms")),
       completion_wait_(std::min(with.config.integer("add.partitions.to.txn.retry.backoff.max.ms"),
                                 kTransactionCommitTimeout.count() / 2)),
-      shared_{
-          .metadata = with.metadata,
-          .stores = TransactionStores(with.registry, with.metadata),
-          .markers = MarkerWriter(with.registry, with.metadata, std::move(marker_appended)),
-          .peers = TransactionPeers(with.registry.lane(), with.peers),
-          .inter_broker_listener = with.peers.listener_name(),
-          .timeout_interval = std::chrono::milliseconds(
-              with.config.integer("transaction.abort.timed.out.transaction.cleanup.interval.ms")),
-          .expiry_interval = std::chrono::milliseconds(
-              with.config.integer("transaction.remove.expired.transaction.cleanup.interval.ms")),
-          .id_expiration_ms = with.config.integer("transactional.id.expiration.ms"),
-          .has_commit_log = storage::layout_named(with.config.text("storage.layout")) == storage::Layout::kCommitLog},
+      shared_{.metadata = with.metadata,
+              .stores = TransactionStores(with.registry, with.metadata),
+              .markers = MarkerWriter(with.registry, with.metadata, std::move(marker_appended)),
+              .peers = TransactionPeers(with.registry.lane(), with.peers),
+              .inter_broker_listener = with.peers.listener_name(),
+              .timeout_interval = std::chrono::milliseconds(
+                  with.config.integer("transaction.abort.timed.out.transaction.cleanup.interval.ms")),
+              .expiry_interval = std::chrono::milliseconds(
+                  with.config.integer("transaction.remove.expired.transaction.cleanup.interval.ms")),
+              .id_expiration_ms = with.config.integer("transactional.id.expiration.ms"),
+              .has_commit_log = storage::layout_named(file_format_of(with.config)) == storage::Layout::kCommitLog},
       runtime_(with.registry, with.metadata, with.topics, transaction_state_topic(with.config), protocol::Codec::kNone,
                [this](CoordinatorContext& context, Partition& partition) {
                  return std::make_shared<TransactionLog>(context, partition, shared_);

@@ -4,7 +4,7 @@ import re
 
 from bench.processes import Failed
 
-# The JSON output names a table's rows and columns after the values of storage.layout. The page names the storage designs.
+# The JSON output names a table's rows and columns after the values of storage.layout. The page names the storage layouts.
 LAYOUT_IN_TABLE = re.compile(r"(?<=[|,] )`?(commitlog|partition)`?(?=[:,]| \|)")
 SECTIONS_WITHOUT_RELOCATION = ("simulation",)
 

@@ -99,7 +99,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="./dev compare", description=__doc__, epilog="Other arguments go to `braid compare`.", allow_abbrev=False)
     parser.add_argument("--out", type=pathlib.Path, default=ROOT / "build/compare", help="where to write the report (default: build/compare)")
     parser.add_argument("--kafka-home", help="use this installation instead of the jars from Maven")
-    parser.add_argument("--no-kafka", action="store_true", help="compare only the three designs")
+    parser.add_argument("--no-kafka", action="store_true", help="compare only the three layouts")
     parser.add_argument("--publish", action=argparse.BooleanOptionalAction, default=False,
                         help="measure all sections, or the given --cases, and rewrite docs/operations/performance.md and the README")
     parser.add_argument("--sections", nargs="+", choices=list(SECTIONS), help="with --publish: measure only these")
