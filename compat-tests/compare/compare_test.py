@@ -151,7 +151,7 @@ class Runs(CompareTest):
         self.assertEqual(medians(results, "bulk_rate", 1), dict.fromkeys(DESIGNS))
         self.assertTrue(all(medians(results, "custom_rate", 1).values()))
 
-    def test_on_a_busy_machine_only_counts_get_a_winner(self):
+    def test_on_a_busy_machine_only_counts_of_operations_get_a_winner(self):
         for _ in range(os.cpu_count()):
             spinner = self.enterContext(subprocess.Popen(["sh", "-c", "while :; do :; done"]))
             self.addCleanup(spinner.kill)
@@ -161,7 +161,9 @@ class Runs(CompareTest):
         self.assertEqual((results["recommendation"]["layout"], results["recommendation"]["busy"]), ("commitlog", True))
         self.assertIn("\nBy the counts, since the machine was busy, use the ", ended.stdout)
         durable = results["answer"]["rows"][0]
-        self.assertEqual((durable["basis"], durable["verdict"]["winner"]), ("fsyncs_per_ack", "shared-log"))
+        self.assertEqual(durable["basis"], "fsyncs_per_ack")
+        self.assertIn(durable["verdict"]["winners"], (["shared-log", "commitlog"], ["shared-log"], ["commitlog"]))
+        self.assertRegex(ended.stdout, r"\nBytes written \(bytes/byte\)( +[\d.]+\*){3} no verdict\n")
         self.assertRegex(ended.stdout, "No winner: .*busy machine: other programs used")
         self.assertRegex(ended.stderr, r"\[ 0/1 .*The machine was busy at the start")
 

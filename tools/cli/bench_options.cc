@@ -192,7 +192,7 @@ void finish_compare_site(const CLI::App& parser, bench::CompareOptions& options)
   struct Lengths {
     double steady_seconds, read_seconds, cell_seconds;
   };
-  constexpr Lengths kQuick{10, 2, 3};  // three designs take less than two minutes
+  constexpr Lengths kQuick{10, 2, 3};  // three layouts take less than two minutes
   constexpr Lengths kSteadyState{15, 3, 60};
   for (std::string& name : options.cases)
     if (std::ranges::count(bench::kSiteAliases, name) > 0) name = bench::kSiteCase;
@@ -319,7 +319,7 @@ void add_source_options(CLI::App& command, bench::SourceOptions& source) {
 
 CLI::Option* add_simulated_disk(CLI::App& command, const storage::DiskModel*& model) {
   std::vector<std::string> names;
-  std::string help = "slow all three designs down";
+  std::string help = "slow all three layouts down";
   for (const storage::DiskModel& each : storage::kDiskModels) {
     names.emplace_back(each.name);
     help.append("; ").append(each.description());
@@ -419,7 +419,7 @@ CLI::App* add_compare_command(CLI::App& app, CompareCommand& command) {
   add_workload_options(parser, options.workload);
   parser.callback([&parser, &command] { command.usage_error = finish_compare(parser, command.options); });
   parser.footer(
-      "Starts one broker per design, gives all the same workloads, and verifies what they return.\n"
+      "Starts one broker per layout, gives all the same workloads, and verifies what they return.\n"
       "Any workload option selects the case 'custom' instead of the standard cases.\n"
       "\nExamples:\n"
       "  braid compare --quick\n"

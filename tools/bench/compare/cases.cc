@@ -21,7 +21,7 @@ constexpr std::int32_t kDozens = 48;
 /// Where the partition count is not the case's choice, Case::quick says only whether a quick run has the case.
 constexpr Case::Counts kAlsoQuick = {kDozens};
 
-// With one partition, all designs read one sequential file. With 10,000, no case but create and durable reaches its
+// With one partition, all layouts read one sequential file. With 10,000, no case but create and durable reaches its
 // minimum size in reasonable time.
 constexpr Case kCases[] = {
     {.name = kSiteCase,

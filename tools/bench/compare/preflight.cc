@@ -44,7 +44,7 @@ Outcome<> prepare_directory(const std::string& directory) {
     if (name == "shard-0" || name == "meta.properties")
       return Failure{directory +
                      " is the data directory of a broker; choose another directory, because the comparison creates its "
-                     "own data for each design"};
+                     "own data for each layout"};
   return ensure_directory(directory);
 }
 

@@ -208,12 +208,13 @@ Cell StageRun::status_of(const Metric& metric, const Entrant& entrant) const {
   const bool was_busy = entrant.foreign_cpu_seconds > cores_max * entrant.seconds + kAccountingErrorSeconds;
   if (!was_busy && !entrant.trial.pace_shortfall.empty())
     return {.mark = kTooSmall, .mark_reason = entrant.trial.pace_shortfall};
-  if (scale_of(metric) != Scale::kTimed) return {};
+  if (!depends_on_load(metric)) return {.was_busy = was_busy};
   if (was_busy)
     return {.mark = kBusyMachine,
             .mark_reason = fmt::format("other programs used {:.2f} cores, and the maximum is {:.2f}",
                                        entrant.foreign_cpu_seconds / entrant.seconds, cores_max)};
-  if (entrant.trial.broker.column() == kKafkaColumn && stage_.kind == Stage::Kind::kLifecycle)
+  if (entrant.trial.broker.column() == kKafkaColumn && stage_.kind == Stage::Kind::kLifecycle &&
+      scale_of(metric) == Scale::kTimed)
     return {.mark = kColdJvm, .mark_reason = "Kafka is not warmed up for the lifecycle cases"};
   return {};
 }
@@ -234,7 +235,7 @@ void StageRun::report(const Case& experiment, const std::set<std::size_t>& marke
       Cell status = status_of(metric, *entrants_[column]);
       status.samples = std::move(cell.samples);
       status.repeats = entrants_[column]->repeats;
-      if (scale_of(metric) == Scale::kTimed) status.marked_rounds = marked_rounds;
+      if (depends_on_load(metric)) status.marked_rounds = marked_rounds;
       cell = std::move(status);
       if (!cell.mark.empty()) marks.emplace(cell.mark, cell.mark_reason);
     }

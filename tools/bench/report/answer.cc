@@ -166,13 +166,29 @@ std::string hybrid_count_text(const Ground& count) {
 }
 
 std::string hybrid_text(const Ground& basis) {
-  const std::size_t best = basis.verdict.winner == kColumnNames[kPartitionColumn] ? kPartitionColumn : kSharedLogColumn;
-  const Verdict verdict = judge(*basis.metric, *basis.cells, {kHybridColumn, best});
+  const Cells& cells = *basis.cells;
+  const bool partition_is_higher = cells[kPartitionColumn].median() > cells[kSharedLogColumn].median();
+  const std::size_t best =
+      partition_is_higher == (basis.metric->better == Metric::Better::kHigher) ? kPartitionColumn : kSharedLogColumn;
+  const Verdict verdict = judge(*basis.metric, cells, {kHybridColumn, best});
   if (verdict.winner.empty()) return "";
   if (scale_of(*basis.metric) == Scale::kCount) return hybrid_count_text(basis);
   if (verdict.winner == kTie) return fmt::format("The hybrid ties with the {}.", kColumnTitles[best]);
-  return fmt::format("The hybrid is {} {} than the {}.", verdict.factor ? factors_text({*verdict.factor}) : "far",
+  return fmt::format("The hybrid is {} {} than the {}.",
+                     verdict.shown_factor ? factors_text({*verdict.shown_factor}) : "far",
                      verdict.winner == kColumnNames[kHybridColumn] ? "better" : "worse", kColumnTitles[best]);
+}
+
+/// The two layouts whose contrast a row explains. The hybrid stands in for one that --brokers has left out.
+Pairing contrast_of(const Cells& cells) {
+  if (!cells[kSharedLogColumn].was_attempted()) return kLayouts;
+  return cells[kPartitionColumn].was_attempted() ? kDesigns : Pairing{kSharedLogColumn, kHybridColumn};
+}
+
+std::string undecided_text(const AnswerRow& row) {
+  if (scale_of(*row.metric) == Scale::kCount && row.ranking.verdict.mark == kBusyMachine)
+    return "On a busy machine, batches grow by chance, and the bytes written change with them.";
+  return "Neither the figures nor the counts of the broker's own I/O can decide this.";
 }
 
 AnswerRow answer_row(const Results& results, const Evidence& evidence, std::int32_t partitions) {
@@ -185,22 +201,20 @@ AnswerRow answer_row(const Results& results, const Evidence& evidence, std::int3
   for (std::size_t column = 0; column < row.cloud.size(); ++column)
     row.cloud[column] = cloud_rate(results, evidence, partitions, column);
 
-  // The hybrid stands in for a shared log that --brokers has left out.
-  const Pairing pairing = (*row.cells)[kSharedLogColumn].was_attempted() ? kDesigns : kLayouts;
+  const Pairing pairing = contrast_of(*row.cells);
   const std::vector<Ground> grounds = grounds_of(results, evidence, partitions, pairing);
-  if (grounds.empty()) {
-    row.verdict.mark = judge(*row.metric, *row.cells, pairing).mark;
-    row.cause = "Neither the figures nor the counts of the broker's own I/O can decide this.";
+  const auto ranks_all = [](const Ground& each) { return !rank_layouts(*each.metric, *each.cells).winners.empty(); };
+  const auto complete = std::ranges::find_if(grounds, ranks_all);
+  if (complete == grounds.end()) {
+    row.ranking.verdict.mark = rank_layouts(*row.metric, *row.cells).verdict.mark;
+    row.cause = undecided_text(row);
     return row;
   }
-  const auto judges_hybrid = [](const Ground& each) {
-    return !judge(*each.metric, *each.cells, kLayouts).winner.empty();
-  };
-  const auto complete = std::ranges::find_if(grounds, judges_hybrid);
-  const Ground& basis = complete == grounds.end() ? grounds.front() : *complete;
+  const Ground& basis = *complete;
   row.basis = basis.metric;
   row.basis_cells = basis.cells;
-  row.verdict = basis.verdict;
+  row.ranking = rank_layouts(*basis.metric, *basis.cells);
+  if (pairing.rival != kPartitionColumn) return row;
   if (pairing.ours == kSharedLogColumn) row.hybrid = hybrid_text(basis);
 
   const auto is_count = [](const Ground& each) { return scale_of(*each.metric) == Scale::kCount; };
@@ -222,6 +236,9 @@ std::vector<std::string> answer_notes(const Results& results, const std::vector<
     has_cloud = has_cloud || std::ranges::any_of(row.cloud, [](const auto& each) { return each.has_value(); });
   }
   std::vector<std::string> notes;
+  if (std::ranges::any_of(rows, [](const AnswerRow& row) { return row.basis != nullptr; }))
+    notes.push_back(fmt::format("A factor compares the best layout with the best one that does not tie with it.{}",
+                                results.brokers.size() > kKafkaColumn ? " Kafka is not ranked." : ""));
   if (!marks.empty())
     notes.push_back(fmt::format(
         "* This figure is unreliable ({}) and decides nothing.{}", list_text({marks.begin(), marks.end()}),
@@ -246,10 +263,14 @@ std::vector<std::string> answer_notes(const Results& results, const std::vector<
 
 std::string AnswerRow::verdict_text() const {
   if (basis == nullptr) return "no verdict";
-  if (!rests_on_count()) return verdict.text();
+  if (!rests_on_count()) return ranking.text();
   // The factor of a count would read as that of the speeds beside it.
-  return fmt::format("{}, {} {}", Verdict{.winner = verdict.winner}.text(),
-                     verdict.winner == kTie ? "as many" : "fewer", count_words_of(*basis).things);
+  const bool has_loser = std::ranges::any_of(kShownColumns, [&](std::size_t column) {
+    return column != kKafkaColumn && (*basis_cells)[column].measured() &&
+           std::ranges::count(ranking.winners, column) == 0;
+  });
+  return fmt::format("{}, {} {}", ranking.winners_text(), has_loser ? "fewer" : "as many",
+                     count_words_of(*basis).things);
 }
 
 Answer answer_of(const Results& results) {

@@ -27,9 +27,9 @@ struct AnswerRow {
   // What the verdict rests on: the shown metric, or a count if that has no verdict. Null without a verdict.
   const Metric* basis = nullptr;
   const Cells* basis_cells = nullptr;
-  Verdict verdict = {};  // between the shared log and the log per partition
-  std::string cause = {};
-  std::string hybrid = {};  // how it compares with the winner; empty if that is unknown
+  Ranking ranking = {};
+  std::string cause = {};   // of the contrast between the shared log and the log per partition
+  std::string hybrid = {};  // how it compares with the better of those two; empty if that is unknown
 
   bool rests_on_count() const { return basis != nullptr && basis != metric; }
   std::string verdict_text() const;

@@ -98,7 +98,9 @@ json::object answer_row_json(const AnswerRow& row) {
   json::object cloud;
   for (std::size_t column = 0; column < row.cloud.size(); ++column)
     if (row.cloud[column]) cloud[kColumnNames[column]] = *row.cloud[column];
-  json::object verdict = verdict_json(row.verdict);
+  json::object verdict = verdict_json(row.ranking.verdict);
+  json::array& winners = verdict["winners"].emplace_array();
+  for (const std::size_t column : row.ranking.winners) winners.emplace_back(kColumnNames[column]);
   verdict["text"] = row.verdict_text();
   return {{"id", row.id},
           {"title", row.title},

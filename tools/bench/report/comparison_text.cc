@@ -33,7 +33,7 @@ std::string recommendation_text(const Recommendation& recommendation) {
   std::string text;
   for (const auto& [topic, sentence] : recommendation.statements) text += paragraph_text(sentence);
   for (const auto& [setting, reason] : recommendation.settings)
-    if (!setting.starts_with("storage.layout=") && !setting.starts_with("commitlog.relocate="))  // --layout sets these
+    if (!setting.starts_with("storage.layout="))  // --layout sets it
       text += paragraph_text(fmt::format("Set {} {}.", setting, reason));
   return text;
 }
@@ -95,7 +95,7 @@ std::string details_text(const Results& results) {
     const std::string title = fmt::format("{} ({})", metric.title, metric.unit);
     for (const auto& [partitions, cells] : results.series.at(metric.id))
       text += table.medians(fmt::format("{:<49}{:>7}", title, number_text(partitions)), cells,
-                            judge(metric, cells, kDesigns).text());
+                            rank_layouts(metric, cells).text());
   }
   text += fmt::format("\n{}\n", protocol::printable(results.loopback.text()));
   for (const std::string& mark : results.marks) text += fmt::format("No winner: {}\n", mark);

@@ -193,7 +193,7 @@ constexpr Metric kMetrics[] = {
      "The shared log combines the batches of many partitions into one system call, where the log per partition needs "
      "one each. Writeback by kernel threads is not included."},
     {"bulk_write_amplification", "bulk", kCause, "Bytes written per byte", "bytes/byte", kLower,
-     "Large batches fill whole pages in every design. The shared log also writes its ConsumeQueues, and zeroes new "
+     "Large batches fill whole pages in every layout. The shared log also writes its ConsumeQueues, and zeroes new "
      "blocks in advance to keep fsyncs cheap."},
     {"memory", "bulk", kCause, "Memory", "MiB", kLower,
      "The anonymous resident memory of the broker at the end of the bulk writes, which grows with buffers and "
@@ -206,7 +206,7 @@ constexpr Metric kMetrics[] = {
      "The log per partition needs an open file for each active partition, or must reopen files through a cache. The "
      "shared log appends to one file."},
     {"tail_cpu", "tail", kCause, "CPU per GB written and read", "s/GB", kLower,
-     "The broker's user and system time. Records that a consumer reads at once come from memory in every design."},
+     "The broker's user and system time. Records that a consumer reads at once come from memory in every layout."},
     {"warm_cpu", "warm", kCause, "CPU per GB read", "s/GB", kLower,
      "A segment is sent as one range. The shared log gathers a partition's batches one by one. Braid also checks "
      "each batch before it sends it, which Kafka does not."},
@@ -294,6 +294,13 @@ Scale scale_of(const Metric& metric) {
   if (metric.unit == "% of data") return Scale::kPercentOfData;
   if (metric.unit == "MiB" && metric.kind == kResult) return Scale::kDisk;
   return metric.id.ends_with("_space") || metric.id.ends_with("index_per_record") ? Scale::kPartOfDisk : Scale::kCount;
+}
+
+bool depends_on_load(const Metric& metric) {
+  // The retention cases write a fixed set of batches.
+  const bool counts_live_writes =
+      metric.id.ends_with("_write_amplification") && !metric.case_name.ends_with("retention");
+  return counts_live_writes || scale_of(metric) == Scale::kTimed;
 }
 
 std::span<const Metric> all_metrics() { return kMetrics; }

@@ -30,6 +30,9 @@ enum class Scale {
   kPartOfDisk,     // some of the space; without the whole, its ratio says nothing
 };
 Scale scale_of(const Metric& metric);
+/// Whether a busy machine makes its values unreliable. Besides the timed ones, these are the bytes written: a broker
+/// that is held up gets larger batches and shares more pages.
+bool depends_on_load(const Metric& metric);
 
 /// All metrics, in the order of the report.
 std::span<const Metric> all_metrics();

@@ -12,17 +12,17 @@
 namespace braid::bench {
 namespace {
 
-/// Of designs that are equally good, the first is recommended.
+/// Of layouts that are equally good, the first is recommended.
 constexpr std::size_t kPreferredDesigns[] = {kHybridColumn, kSharedLogColumn, kPartitionColumn};
 
-/// How far a design is behind another in its worst row.
+/// How far a layout is behind another in its worst row.
 struct LargestLoss {
   std::size_t column = 0;
   double factor = 1;
   const AnswerRow* row = nullptr;  // null if it loses nowhere
 };
 
-/// The designs that --brokers has not left out.
+/// The layouts that --brokers has not left out.
 std::vector<std::size_t> compared_designs(const Answer& answer) {
   std::vector<std::size_t> designs;
   for (const std::size_t column : kPreferredDesigns)
@@ -36,7 +36,7 @@ LargestLoss largest_loss(std::size_t column, const std::vector<const AnswerRow*>
   for (const AnswerRow* const row : rows) {
     for (const std::size_t rival : kPreferredDesigns) {
       const Verdict verdict = judge(*row->basis, *row->basis_cells, {column, rival});
-      const double factor = verdict.factor.value_or(kNever);
+      const double factor = verdict.shown_factor.value_or(kNever);
       if (verdict.winner == kColumnNames[rival] && factor > loss.factor) loss = {column, factor, row};
     }
   }
@@ -48,10 +48,16 @@ std::string place_text(const Results& results) {
   return results.disk_model.empty() ? "this machine" : "the modelled disk";
 }
 
-std::string loss_text(const LargestLoss& loss, const std::string& scope) {
-  if (loss.row == nullptr) return fmt::format("It is behind no other design in {}.", scope);
-  return fmt::format("Its largest loss in {} is {}\"{}\".", scope,
-                     loss.factor == kNever ? "" : factors_text({loss.factor}) + " in ", loss.row->title);
+/// Says why a layout is recommended, which need not be for a win.
+std::string loss_text(const LargestLoss& loss, const std::vector<const AnswerRow*>& rows, const std::string& scope) {
+  if (loss.row == nullptr) return fmt::format("It is behind no other layout in {}.", scope);
+  const auto is_first = [&](const AnswerRow* row) { return std::ranges::count(row->ranking.winners, loss.column) > 0; };
+  const auto firsts = std::ranges::count_if(rows, is_first);
+  // The factor of a count that decides in place of the row's figures would disagree with them.
+  const bool has_factor = loss.factor != kNever && !loss.row->rests_on_count();
+  return fmt::format("It wins or ties {} of {}, and has the smallest worst loss: {}\"{}\".",
+                     firsts == 0 ? "none" : std::to_string(firsts), scope,
+                     has_factor ? factors_text({loss.factor}) + " in " : "", loss.row->title);
 }
 
 void choose_design(const Results& results, const Answer& answer, Recommendation& advice) {
@@ -72,8 +78,8 @@ void choose_design(const Results& results, const Answer& answer, Recommendation&
   if (rows.empty()) {
     advice.statements.push_back(
         {"choice", answer.rows.empty()
-                       ? "No design is recommended, because these cases answer none of the main questions."
-                       : "No design is recommended, because no question has a verdict for every design."});
+                       ? "No layout is recommended, because these cases answer none of the main questions."
+                       : "No layout is recommended, because no question has a verdict for every layout."});
     return;
   }
   std::vector<LargestLoss> losses;
@@ -85,18 +91,18 @@ void choose_design(const Results& results, const Answer& answer, Recommendation&
       advice.is_busy ? "By the counts, since the machine was busy" : "On " + place_text(results);
   if (std::ranges::max(losses, {}, &LargestLoss::factor).row == nullptr) {
     advice.layout = "either";
-    advice.statements.push_back({"choice", fmt::format("{}, the designs tie in {}.", opening, scope)});
+    advice.statements.push_back({"choice", fmt::format("{}, the layouts tie in {}.", opening, scope)});
   } else {
     const LargestLoss best = std::ranges::min(losses, {}, &LargestLoss::factor);
     advice.column = best.column;
     advice.layout = has_commit_log(best.column) ? "commitlog" : "partition";
     advice.statements.push_back({"choice", fmt::format("{}, use the {}: braid serve --layout {}", opening,
                                                        kColumnTitles[best.column], kDesignOptions[best.column])});
-    advice.statements.push_back({"loss", loss_text(best, scope)});
+    advice.statements.push_back({"loss", loss_text(best, rows, scope)});
   }
   if (!open_questions.empty())
     advice.statements.push_back(
-        {"limits", fmt::format("This leaves out {}, where a design has no verdict.", list_text(open_questions))});
+        {"limits", fmt::format("This leaves out {}, where a layout has no verdict.", list_text(open_questions))});
 }
 
 std::string size_text(double mib) { return mib < 1024 ? number_text(mib) + " MiB" : number_text(mib / 1024) + " GiB"; }
@@ -144,7 +150,7 @@ void describe_traffic(const Results& results, const TrafficSummary& traffic, Rec
     double slowest = kNever;
     for (const std::size_t column : kPreferredDesigns)
       if ((*rates)[column].measured()) slowest = std::min(slowest, (*rates)[column].median());
-    text += fmt::format(" The slowest design writes {} that.", factors_text({slowest / source_rate}));
+    text += fmt::format(" The slowest layout writes {} that.", factors_text({slowest / source_rate}));
   }
   advice.statements.push_back({"load", std::move(text)});
 }
@@ -165,8 +171,8 @@ std::vector<std::string> topics_for_compact_queues(const TrafficSummary& traffic
 }
 
 void suggest_settings(const Results& results, std::size_t column, Recommendation& advice) {
-  advice.settings.push_back({fmt::format("storage.layout={}", advice.layout), "when a data directory is created"});
-  if (column == kSharedLogColumn) advice.settings.push_back({"commitlog.relocate=space", "on the broker"});
+  advice.settings.push_back(
+      {fmt::format("storage.layout={}", kDesignOptions[column]), "when a data directory is created"});
   if (!has_commit_log(column)) return;
   const auto loses = [&](std::string_view id) {
     return results.series.contains(id) && std::ranges::any_of(results.series.at(id), [&](const auto& row) {

@@ -11,7 +11,7 @@
 
 namespace braid::bench {
 
-/// The design whose largest loss in the answer is the smallest. It rests only on rows that have a verdict.
+/// The layout whose largest loss in the answer is the smallest. It rests only on rows that have a verdict.
 struct Recommendation {
   struct Statement {
     std::string_view topic;  // choice, loss, limits, disk or load
@@ -23,7 +23,7 @@ struct Recommendation {
   };
 
   std::optional<std::size_t> column = {};
-  std::string_view layout = {};            // its value of storage.layout, "either", or empty
+  std::string_view layout = {};            // its file format, "either", or empty
   std::vector<Statement> statements = {};  // the first is the choice
   std::vector<Setting> settings = {};
   bool is_busy = false;  // other programs disturbed the speeds, so the choice rests on counts

@@ -57,8 +57,9 @@ void mark(Results& results, std::string_view id, std::string_view kind, std::siz
 
 TEST(Answer, HasFiveQuestionsWithAWinnerACauseAndThePlaceOfTheHybrid) {
   const Results results = typical_results();
-  EXPECT_EQ(verdicts_of(results), (std::vector<std::string>{"shared log 3.6×", "log per partition 12.0×", "tie",
-                                                            "shared log 2.2×", "shared log 27.0×"}));
+  EXPECT_EQ(verdicts_of(results),
+            (std::vector<std::string>{"shared log and hybrid tie, 3.6×", "log per partition and hybrid tie, 14.3×",
+                                      "all three tie", "shared log 1.6×", "shared log and hybrid tie, 26.7×"}));
   const std::vector<AnswerRow> rows = answer_of(results).rows;
   EXPECT_EQ(rows[0].cause,
             "The shared log needs 1 fsync for 28 writes, and the log per partition 1 fsync for each write: all "
@@ -67,6 +68,42 @@ TEST(Answer, HasFiveQuestionsWithAWinnerACauseAndThePlaceOfTheHybrid) {
   EXPECT_TRUE(rows[2].cause.ends_with("That did not decide the speed here."));
   EXPECT_EQ(rows[3].hybrid, "The hybrid needs 3: it writes small batches twice.");
   EXPECT_EQ(rows[4].partitions, 1024);
+}
+
+TEST(Answer, NamesTheBestOfTheThreeAndExplainsTheFirstTwo) {
+  Results results = typical_results();
+  results.series["cold_topic_rate"] = {{120, row(94, 270, 530)}};
+  const AnswerRow reading = answer_of(results).rows[1];
+  EXPECT_EQ(reading.verdict_text(), "hybrid 2.0×");
+  EXPECT_TRUE(reading.cause.starts_with("The shared log needs 400 disk reads per MiB, and the log per partition 10:"));
+  EXPECT_EQ(reading.hybrid, "The hybrid is 2.0× better than the log per partition.");
+  EXPECT_NE(comparison_json(results).find(R"("text":"hybrid 2.0×","winners":["commitlog"])"), std::string::npos);
+  const std::string text = comparison_text(results, true);
+  EXPECT_NE(text.find("hybrid 2.0×\n"), text.rfind("hybrid 2.0×\n")) << "the details have the same winner";
+}
+
+TEST(Answer, HasNoWinnerIfTheFiguresOfOneLayoutAreUnreliable) {
+  Results results;
+  results.series = {{"cold_topic_rate", {{120, row(94, 270, 530)}}},
+                    {"site_write_amplification", {{120, row(2, 4, 3)}}}};
+  for (const std::string_view id : {"cold_topic_rate", "site_write_amplification"})
+    mark(results, id, kBusyMachine, kHybridColumn);
+  EXPECT_EQ(verdicts_of(results), (std::vector<std::string>{"no verdict", "no verdict"}));
+  EXPECT_TRUE(answer_of(results).rows[1].cause.starts_with("On a busy machine, batches grow"));
+}
+
+TEST(Answer, RanksTheOtherTwoIfTheLogPerPartitionWasLeftOut) {
+  Results results = typical_results();
+  for (auto& [id, series] : results.series)
+    for (auto& [partitions, cells] : series) cells[kPartitionColumn] = {};
+  EXPECT_EQ(verdicts_of(results)[1], "hybrid 14.3×");
+}
+
+TEST(Recommendation, SaysSoIfItsLayoutWinsNothing) {
+  Results results;
+  results.series = {{"durable_rate", {{48, row(200, 10, 100)}}}, {"cold_topic_rate", {{48, row(10, 200, 100)}}}};
+  EXPECT_EQ(advice(results).column, kHybridColumn);
+  EXPECT_TRUE(said(results, "loss").starts_with("It wins or ties none of the 2 questions"));
 }
 
 TEST(Answer, CalculatesTheCloudVolumeFromTheTighterOfItsTwoLimits) {
@@ -87,15 +124,16 @@ TEST(Answer, OnABusyMachineRestsOnTheCountsThatAreTheBrokersOwn) {
   for (const std::string_view id : {"cold_topic_disk_reads", "replay_disk_reads", "site_write_amplification"})
     mark(results, id, kOtherIo);
   EXPECT_EQ(verdicts_of(results),
-            (std::vector<std::string>{"shared log, fewer fsyncs", "log per partition, fewer bytes", "no verdict",
-                                      "no verdict", "shared log, fewer files"}));
+            (std::vector<std::string>{"shared log and hybrid tie, fewer fsyncs",
+                                      "log per partition and hybrid tie, fewer bytes", "no verdict", "no verdict",
+                                      "shared log and hybrid tie, fewer files"}));
   EXPECT_EQ(answer_of(results).rows[0].hybrid, "The hybrid needs 1 fsync for 28 writes.");
   EXPECT_EQ(answer_of(results).rows[1].hybrid, "The hybrid needs 1.1.");
   EXPECT_FALSE(answer_of(results).rows[1].cloud[kPartitionColumn].has_value());
   EXPECT_TRUE(advice(results).is_busy);
   EXPECT_EQ(said(results, "choice"),
             "By the counts, since the machine was busy, use the hybrid: braid serve --layout hybrid");
-  EXPECT_EQ(said(results, "loss"), "It is behind no other design in the 3 questions with a verdict.");
+  EXPECT_EQ(said(results, "loss"), "It is behind no other layout in the 3 questions with a verdict.");
 }
 
 TEST(Answer, SaysThatTheBytesOfANewCommitLogIncludeZeros) {
@@ -135,12 +173,14 @@ TEST(Answer, EndsTheTerminalsTextAndLeavesRoomForTheProgress) {
 TEST(Recommendation, ChoosesTheDesignWhoseLargestLossIsTheSmallest) {
   Results results = typical_results();
   EXPECT_EQ(said(results, "choice"), "On this machine, use the hybrid: braid serve --layout hybrid");
-  EXPECT_EQ(said(results, "loss"), "Its largest loss in the 5 questions with a verdict is 1.6× in \"Bytes written\".");
+  EXPECT_EQ(said(results, "loss"),
+            "It wins or ties 4 of the 5 questions with a verdict, and has the smallest worst loss: 1.6× in \"Bytes "
+            "written\".");
 
   results.series["cold_topic_rate"] = {{120, row(90, 84, 100)}};
   EXPECT_EQ(advice(results).column, kSharedLogColumn);
   EXPECT_EQ(advice(results).layout, "commitlog");
-  EXPECT_EQ(advice(results).settings.back().setting, "commitlog.relocate=space");
+  EXPECT_EQ(advice(results).settings.back().setting, "storage.layout=shared-log");
 
   results.series = {{"custom_rate", {{48, row(100, 200, 100)}}}};
   EXPECT_TRUE(said(results, "choice").ends_with("--layout log-per-partition"));
@@ -156,13 +196,13 @@ TEST(Recommendation, RestsOnTheSpeedsIfOnlyKafkaMetABusyMachine) {
 
 TEST(Recommendation, ClaimsNothingWithoutAVerdict) {
   Results results;
-  EXPECT_TRUE(said(results, "choice").starts_with("No design is recommended"));
+  EXPECT_TRUE(said(results, "choice").starts_with("No layout is recommended"));
   results.series = {{"durable_rate", {{48, row(300, 100, 300)}}}};
   for (const std::string_view kind : {kBusyMachine, kTooSmall}) {
     mark(results, "durable_rate", kind);
     EXPECT_EQ(advice(results).layout, "");
     EXPECT_EQ(advice(results).statements.size(), 1U);
-    EXPECT_TRUE(said(results, "choice").starts_with("No design is recommended, because no question has a verdict"));
+    EXPECT_TRUE(said(results, "choice").starts_with("No layout is recommended, because no question has a verdict"));
     EXPECT_TRUE(advice(results).settings.empty());
   }
 }
@@ -172,8 +212,8 @@ TEST(Recommendation, NamesTheQuestionsThatItLeavesOut) {
   results.series["cold_topic_rate"][120][kHybridColumn].error = "it crashed";
   results.series.erase("cold_topic_disk_reads");
   results.series.erase("cold_topic_read_amplification");
-  EXPECT_EQ(said(results, "loss"), "It is behind no other design in the 4 questions with a verdict.");
-  EXPECT_EQ(said(results, "limits"), "This leaves out \"Reading one topic\", where a design has no verdict.");
+  EXPECT_EQ(said(results, "loss"), "It is behind no other layout in the 4 questions with a verdict.");
+  EXPECT_EQ(said(results, "limits"), "This leaves out \"Reading one topic\", where a layout has no verdict.");
 }
 
 TEST(Recommendation, PredictsWhichQueuesTheDefaultFormatConverts) {
@@ -199,7 +239,7 @@ TEST(Recommendation, AnswersWhichDesignAndHowMuchDiskForSampledTraffic) {
   EXPECT_EQ(said(results, "disk"),
             "One replica of the 10 GiB that the source retains needs about 12 GiB with the hybrid and 10 GiB with the "
             "log per partition.");
-  EXPECT_TRUE(said(results, "load").ends_with("The slowest design writes 30.0× that."));
+  EXPECT_TRUE(said(results, "load").ends_with("The slowest layout writes 30.0× that."));
   EXPECT_EQ(advice(results).settings.back().reason,
             "on clicks, where the index exceeds 10 % of the data and auto does not convert it");
 

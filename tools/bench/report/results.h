@@ -19,7 +19,7 @@
 
 namespace braid::bench {
 
-/// The columns of a comparison: the three designs, and optionally Kafka.
+/// The columns of a comparison: the three layouts, and optionally Kafka.
 inline constexpr std::size_t kHybridColumn = 0;
 inline constexpr std::size_t kPartitionColumn = 1;
 inline constexpr std::size_t kSharedLogColumn = 2;
@@ -50,6 +50,7 @@ struct Cell {
   std::string mark_reason = {};
   std::set<std::size_t> marked_rounds = {};  // indexes of the samples during which the machine's speed changed
   int repeats = 0;                           // of reads that came from the wrong place
+  bool was_busy = false;                     // other programs used too much CPU, whether or not that marks the cell
 
   bool was_attempted() const { return !samples.empty() || !error.empty(); }
   bool measured() const { return !samples.empty() && error.empty(); }

@@ -14,6 +14,18 @@ std::string factor_text(double factor) {
   return factor < 100 ? fmt::format("{:.1f}×", factor) : number_text(factor) + "×";
 }
 
+double two_digits(double value) {
+  if (value <= 0 || !std::isfinite(value)) return value;
+  const double step = std::pow(10.0, std::floor(std::log10(value)) - 1);
+  return std::round(value / step) * step;
+}
+
+/// At least 1. None against 0.
+std::optional<double> factor_between(double one, double other) {
+  const double factor = std::min(one, other) > 0 ? std::max(one, other) / std::min(one, other) : 0;
+  return factor > 0 && std::isfinite(factor) ? std::optional(factor) : std::nullopt;
+}
+
 /// The title of a column, given its id. Any other text is returned unchanged.
 std::string_view outcome_title(std::string_view outcome) {
   for (std::size_t column = 0; column < kColumnNames.size(); ++column)
@@ -41,9 +53,9 @@ std::vector<double> round_ratios(const Cell& ours, const Cell& theirs, double of
 
 std::string Verdict::text() const {
   if (winner.empty()) return mark.empty() ? "-" : std::string(mark);
-  if (winner == kTie || !factor) return std::string(outcome_title(winner));
+  if (winner == kTie || !shown_factor) return std::string(outcome_title(winner));
   if (disk_share) return fmt::format("{}, {} less disk", outcome_title(winner), percent_text(*disk_share));
-  return fmt::format("{} {}", outcome_title(winner), factor_text(*factor));
+  return fmt::format("{} {}", outcome_title(winner), factor_text(*shown_factor));
 }
 
 Verdict judge(const Metric& metric, const Cells& cells, Pairing pairing) {
@@ -60,18 +72,66 @@ Verdict judge(const Metric& metric, const Cells& cells, Pairing pairing) {
   const std::vector<double>& ratios = unmarked.size() >= 2 ? unmarked : all;
 
   Verdict verdict{.winner = kTie};
-  const double median = std::sqrt(ratios[(ratios.size() - 1) / 2] * ratios[ratios.size() / 2]);
-  if (median > 0 && std::isfinite(median) && scale != Scale::kPartOfDisk) verdict.factor = std::max(median, 1 / median);
+  if (scale != Scale::kPartOfDisk) {
+    verdict.factor = factor_between(ours.median() + offset, theirs.median() + offset);
+    verdict.shown_factor = factor_between(two_digits(ours.median()) + offset, two_digits(theirs.median()) + offset);
+  }
   if (verdict.factor && is_size) verdict.disk_share = 1 - 1 / *verdict.factor;
 
   const bool knows_noise = is_size || (all.size() >= 3 && unmarked.size() >= 2);
   const double unknown_noise_margin = scale == Scale::kCount ? 1.25 : 1.5;
-  const double margin = knows_noise ? 1.1 : unknown_noise_margin;  // see kTieRule
-  const bool ours_is_higher = ratios.front() > margin;
-  if (ours_is_higher || ratios.back() < 1 / margin)
+  double margin = knows_noise ? 1.1 : unknown_noise_margin;  // see kTieRule
+  if (scale == Scale::kCount && (ours.was_busy || theirs.was_busy)) margin = 2;
+  // The medians include the rounds that were left out, and the winner must agree with them too.
+  const double our_median = ours.median() + offset;
+  const double their_median = theirs.median() + offset;
+  const bool ours_is_higher = ratios.front() > margin && our_median > their_median;
+  if (ours_is_higher || (ratios.back() < 1 / margin && our_median < their_median))
     verdict.winner =
         kColumnNames[ours_is_higher == (metric.better == Metric::Better::kHigher) ? pairing.ours : pairing.rival];
   return verdict;
+}
+
+std::string Ranking::winners_text() const {
+  if (winners.size() == kDesignOptions.size()) return "all three tie";
+  std::vector<std::string> titles;
+  titles.reserve(winners.size());
+  for (const std::size_t column : winners) titles.emplace_back(kColumnTitles[column]);
+  return list_text(titles) + (winners.size() > 1 ? " tie" : "");
+}
+
+std::string Ranking::text() const {
+  if (winners.size() < 2) return verdict.text();
+  if (verdict.disk_share) return fmt::format("{}, {} less disk", winners_text(), percent_text(*verdict.disk_share));
+  return verdict.shown_factor ? fmt::format("{}, {}", winners_text(), factor_text(*verdict.shown_factor))
+                              : winners_text();
+}
+
+Ranking rank_layouts(const Metric& metric, const Cells& cells) {
+  std::vector<std::size_t> layouts;
+  for (const std::size_t column : kShownColumns)
+    if (column != kKafkaColumn && cells[column].was_attempted()) layouts.push_back(column);
+  for (const std::size_t column : layouts)
+    if (!cells[column].measured() || !cells[column].mark.empty())
+      return {.verdict = {.winner = {}, .mark = cells[column].mark}};
+  if (layouts.size() < 2) return {};
+
+  Ranking ranking;
+  std::vector<std::size_t> losers;
+  for (const std::size_t column : layouts) {
+    const auto wins = [&](std::size_t rival) {
+      return judge(metric, cells, {column, rival}).winner == kColumnNames[rival];
+    };
+    (std::ranges::any_of(layouts, wins) ? losers : ranking.winners).push_back(column);
+  }
+  // A winner of a pairing has the better median, so the best median is always among the winners.
+  const auto quality = [&](std::size_t column) {
+    return metric.better == Metric::Better::kHigher ? cells[column].median() : -cells[column].median();
+  };
+  const std::size_t best = std::ranges::max(ranking.winners, {}, quality);
+  if (!losers.empty()) ranking.verdict = judge(metric, cells, {best, std::ranges::max(losers, {}, quality)});
+  ranking.verdict.winner = ranking.winners.size() > 1 ? kTie : kColumnNames[best];
+  return ranking;
 }
 
 std::string summarise(const Metric& metric, const Series& series, Pairing pairing) {
@@ -87,7 +147,7 @@ std::string summarise(const Metric& metric, const Series& series, Pairing pairin
       const std::string_view no_winner = verdict.mark.empty() ? kNotMeasured : verdict.mark;
       if ((verdict.winner.empty() ? no_winner : verdict.winner) != outcome) continue;
       counts.push_back(partitions);
-      if (verdict.factor) factors.push_back(*verdict.factor);
+      if (verdict.shown_factor) factors.push_back(*verdict.shown_factor);
       if (verdict.disk_share) shares.push_back(percent_text(*verdict.disk_share));
     }
     if (counts.empty()) continue;
@@ -136,11 +196,7 @@ std::string number_text(double value) {
   return text;
 }
 
-std::string rounded_text(double value) {
-  if (value <= 0 || !std::isfinite(value)) return number_text(value);
-  const double step = std::pow(10.0, std::floor(std::log10(value)) - 1);
-  return number_text(std::round(value / step) * step);
-}
+std::string rounded_text(double value) { return number_text(two_digits(value)); }
 
 std::string partitions_text(std::int32_t count) {
   return number_text(count) + (count == 1 ? " partition" : " partitions");

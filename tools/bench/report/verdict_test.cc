@@ -12,8 +12,55 @@ std::string rate_verdict(const Cells& rates) { return judge(metric_of("bulk_rate
 
 TEST(Verdict, FollowsTheDirectionOfTheMetric) {
   const Cells values = cells({90, 29, 33}, {9, 10, 11});
-  EXPECT_EQ(rate_verdict(values), "hybrid 3.0×");
-  EXPECT_EQ(judge(metric_of("restart_time"), values, kLayouts).text(), "log per partition 3.0×");
+  EXPECT_EQ(rate_verdict(values), "hybrid 3.3×");
+  EXPECT_EQ(judge(metric_of("restart_time"), values, kLayouts).text(), "log per partition 3.3×");
+}
+
+TEST(Verdict, HasTheFactorOfTheCellsThatAreShown) {
+  EXPECT_EQ(rate_verdict(cells({30'000, 40'000, 60'000}, {10'000, 16'000, 20'000})), "hybrid 2.5×");
+  EXPECT_EQ(rate_verdict(cells({10'490}, {1050.1})), "hybrid 9.1×") << "10,000 and 1,100";
+}
+
+TEST(Verdict, NeverGoesAgainstTheMedians) {
+  Cells values = cells({130, 130, 20, 20, 20}, {100, 100, 100, 100, 100});
+  values[kHybridColumn].marked_rounds = {2, 3, 4};
+  EXPECT_EQ(rate_verdict(values), "tie");
+}
+
+TEST(Verdict, NeedsTwiceTheCountOnABusyMachine) {
+  for (const auto& [fsyncs, verdict] : {std::pair(0.19, "tie"), std::pair(1.0, "hybrid 10.0×")}) {
+    Cells values = cells({0.1}, {fsyncs});
+    values[kPartitionColumn].was_busy = true;
+    EXPECT_EQ(judge(metric_of("fsyncs_per_ack"), values, kLayouts).text(), verdict);
+  }
+}
+
+TEST(Verdict, KnowsThatTheBytesWrittenDependOnTheLoad) {
+  for (const std::string_view id : {"site_write_amplification", "durable_write_amplification", "durable_rate"})
+    EXPECT_TRUE(depends_on_load(metric_of(id))) << id;
+  for (const std::string_view id : {"retention_write_amplification", "create_files", "index_size"})
+    EXPECT_FALSE(depends_on_load(metric_of(id))) << id;
+}
+
+TEST(Ranking, NamesTheBestLayoutsAndTheirLeadOverTheNext) {
+  struct Case {
+    std::string_view metric;
+    double shared_log, partition, hybrid;
+    std::string_view text;
+  };
+  for (const Case& each :
+       {Case{"bulk_rate", 94, 270, 530, "hybrid 2.0×"}, Case{"bulk_rate", 530, 270, 94, "shared log 2.0×"},
+        Case{"restart_time", 270, 94, 530, "log per partition 2.9×"},
+        Case{"bulk_rate", 40'000, 16'000, 39'000, "shared log and hybrid tie, 2.5×"},
+        Case{"bulk_rate", 100, 140, 190, "log per partition and hybrid tie, 1.9×"},
+        Case{"bulk_rate", 100, 110, 120, "all three tie"},
+        Case{"create_files", 0, 5000, 0, "shared log and hybrid tie"},
+        Case{"like_disk", 100, 200, 100, "shared log and hybrid tie, 50 % less disk"}}) {
+    Cells values = cells({each.hybrid}, {each.partition});
+    values[kSharedLogColumn].samples = {each.shared_log};
+    values[kKafkaColumn].samples = {1e9};
+    EXPECT_EQ(rank_layouts(metric_of(each.metric), values).text(), each.text);
+  }
 }
 
 TEST(Verdict, CallsNoiseATie) {

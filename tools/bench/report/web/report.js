@@ -93,7 +93,7 @@ function colour(name) {
   return getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim();
 }
 
-// The drawings of the designs.
+// The drawings of the layouts.
 
 const ARRIVALS = ["A0", "B0", "C0", "B1", "A1", "C1", "A2", "C2", "B2"];
 const BATCH_PITCH = 44;
