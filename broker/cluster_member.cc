@@ -12,6 +12,7 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/runtime/thread_plan.h"
 #include "broker/security/sasl/authentication.h"
+#include "broker/security_startup.h"
 #include "storage/relocation/catalog_check.h"
 
 namespace braid::broker {
@@ -42,7 +43,9 @@ ClusterMember::ClusterMember(NodeParts& parts, std::function<void()> superseded)
     : parts_(parts),
       replication_(parts.registry, parts.metadata, parts.stores.metadata_store().disk().threads(), parts.mapped_reads,
                    parts.peers, parts.node.facts.node_id, &files_of(parts.stores.metadata_store())),
-      service_(parts.lane, parts.metadata, parts.node.authentication.etcd_tls(), std::move(superseded)) {
+      service_(parts.lane, parts.metadata, parts.node.authentication.etcd_tls(), std::move(superseded)),
+      logins_(parts.lane.loop(), parts.peers, parts.lane.clock(), parts.node.facts.node_id,
+              parts.node.authentication.find(parts.peers.listener_name()) != nullptr) {
   parts.directories.on_store_opened([this](HostedStore& store) {
     replication_.damage_watch().observe(*store.parts().relocation, store.parts().directory->lost_synced_data);
   });
@@ -68,7 +71,16 @@ asio::awaitable<std::string> ClusterMember::register_broker() {
   endpoints.reserve(parts_.node.facts.addresses.size());
   for (const AdvertisedAddress& address : parts_.node.facts.addresses)
     endpoints.push_back({address.listener, address.host, address.port});
-  return service_.register_broker(std::move(endpoints), common_clean_shutdown_epoch(parts_.stores));
+  // The peers should know the credential when they see the registration. While another process has this node id, its
+  // credential must stay until this one has replaced it.
+  std::string problem;
+  if (!parts_.metadata.image()->cluster->status(parts_.node.facts.node_id).alive)
+    problem = co_await store_broker_credential(parts_.node.authentication, parts_.metadata);
+  if (!problem.empty()) co_return problem;
+  auto registering = service_.register_broker(std::move(endpoints), common_clean_shutdown_epoch(parts_.stores));
+  problem = co_await std::move(registering);
+  if (problem.empty()) problem = co_await store_broker_credential(parts_.node.authentication, parts_.metadata);
+  co_return problem;
 }
 
 void ClusterMember::start(EventLoops& loops, std::function<void(bool)> set_serving,
@@ -81,11 +93,13 @@ void ClusterMember::start(EventLoops& loops, std::function<void(bool)> set_servi
   replication_.start(service_.epoch(), next_stream_loop,
                      [this](BrokerId peer, BrokerEpoch epoch) { service_.peer_down(peer, epoch); });
   parts_.directories.placement().offline().start_reporting();
+  logins_.update(*parts_.metadata.image()->cluster);
   parts_.directories.on_sample([this, notify = std::move(set_serving), reconnect = std::move(force_reconnects)] {
     report_disk();
     replication_.report_full(parts_.directories.full_stores());
     notify(!service_.has_withdrawn());
     replication_.report_membership();
+    logins_.update(*parts_.metadata.image()->cluster);
     const ReplicatorHealth& health = replication_.health();
     service_.report_impaired(health.is_impaired);
     if (std::exchange(reconnect_count_, health.reconnect_count) != health.reconnect_count) reconnect();
@@ -111,6 +125,7 @@ std::vector<std::string_view> ClusterMember::unready_reasons() {
   const Freshness freshness = replication_.health().freshness;
   if (freshness == Freshness::kOutdated) reasons.emplace_back("the metadata is outdated");
   if (freshness == Freshness::kUnknown) reasons.emplace_back("neither etcd nor the other brokers are reachable");
+  if (const std::string_view login = logins_.unready_reason(); !login.empty()) reasons.push_back(login);
   return reasons;
 }
 

@@ -11,6 +11,7 @@
 #include "broker/cluster/service/cluster_service.h"
 #include "broker/http/metrics_snapshot.h"
 #include "broker/node_parts.h"
+#include "broker/peer/login_check.h"
 #include "broker/replication/service/replication_service.h"
 #include "broker/runtime/event_loops.h"
 
@@ -53,6 +54,7 @@ class ClusterMember {
   NodeParts& parts_;
   ReplicationService replication_;
   ClusterService service_;
+  LoginCheck logins_;
   std::uint64_t reconnect_count_ = 0;
 };
 

@@ -8,7 +8,9 @@
 #include "broker/logging/log.h"
 #include "broker/metadata/security_image.h"
 #include "broker/security/delegation/token_rules.h"
+#include "broker/security/sasl/broker_user.h"
 #include "broker/security/sasl/crypto.h"
+#include "broker/security/sasl/sasl_client.h"
 
 namespace braid::broker {
 namespace {
@@ -24,15 +26,40 @@ void warn_of_missing_scram_users(const Authentication& authentication, const Sec
           {{"listener", name}});
 }
 
-// The secret of the SCRAM decoys is stored as a setting of a broker whose name is not a node id. No request can name
-// that broker, and releases that do not know the secret keep it in their snapshots.
-constexpr std::string_view kDecoyResource = "scram";
+// The secret of the SCRAM decoys and the brokers' own credentials are stored as settings of a broker whose name is not
+// a node id. No request can name that broker, and releases that do not know them keep them in their snapshots.
+constexpr std::string_view kScramResource = "scram";
 constexpr std::string_view kDecoySecretKey = "decoy.secret";
 
-std::optional<std::string_view> stored_decoy_secret(const MetadataImage& image) {
-  const OwnConfigs& configs = *image.own_configs(ConfigResource::kBroker, kDecoyResource);
-  const auto found = configs.find(kDecoySecretKey);
+std::optional<std::string_view> stored_scram_value(const MetadataImage& image, std::string_view key) {
+  const OwnConfigs& configs = *image.own_configs(ConfigResource::kBroker, kScramResource);
+  const auto found = configs.find(key);
   return found == configs.end() ? std::nullopt : std::optional<std::string_view>(found->second);
+}
+
+std::optional<std::string_view> stored_decoy_secret(const MetadataImage& image) {
+  return stored_scram_value(image, kDecoySecretKey);
+}
+
+std::string broker_credential_key(std::string_view login, ScramMechanism mechanism) {
+  return std::string(login).append(mechanism == ScramMechanism::kSha256 ? ".sha256" : ".sha512");
+}
+
+/// The password is random, so the login name is enough as its salt.
+ScramCredential broker_credential_without_keys(std::string_view login) {
+  const protocol::ByteView salt = protocol::as_bytes(login);
+  return {.salt = protocol::Bytes(salt.begin(), salt.end()), .iterations = kScramIterationsMin};
+}
+
+/// Without a stored value, the credential has no keys, like that of any unknown user.
+ScramCredential find_broker_credential(const MetadataImage& image, std::string_view login, ScramMechanism mechanism) {
+  ScramCredential credential = broker_credential_without_keys(login);
+  const auto stored = stored_scram_value(image, broker_credential_key(login, mechanism));
+  if (!stored || !image.broker->boolean(kBrokerUserKey)) return credential;
+  const std::size_t comma = stored->find(',');
+  credential.stored_key = from_sasl_base64(stored->substr(0, comma)).value_or(protocol::Bytes());
+  credential.server_key = from_sasl_base64(stored->substr(comma + 1)).value_or(protocol::Bytes());
+  return credential;
 }
 
 bool offers_scram(const Authentication& authentication) {
@@ -48,7 +75,7 @@ DecideMetadata decide_decoy_secret(const MetadataLog& metadata, const std::strin
   return [&metadata, secret] {
     MetadataDecision records;
     if (!stored_decoy_secret(*metadata.state().image()))
-      records.push_back(record_of_config(ConfigResource::kBroker, kDecoyResource, kDecoySecretKey, secret));
+      records.push_back(record_of_config(ConfigResource::kBroker, kScramResource, kDecoySecretKey, secret));
     return records;
   };
 }
@@ -109,6 +136,7 @@ boost::asio::awaitable<std::string> start_authentication(Authentication& authent
   enable_delegation_tokens(authentication, metadata);
   authentication.start([&metadata, secret](std::string_view user, ScramMechanism mechanism) {
     const auto image = metadata.image();
+    if (is_broker_login(user)) return find_broker_credential(*image, user, mechanism);
     // Computed for known users too, so that both take the same time.
     const ScramCredential decoy =
         image->security->scram_decoys.decoy(stored_decoy_secret(*image).value_or(secret), user, mechanism);
@@ -116,6 +144,25 @@ boost::asio::awaitable<std::string> start_authentication(Authentication& authent
     return stored != nullptr ? *stored : decoy;
   });
   co_return std::string();
+}
+
+boost::asio::awaitable<std::string> store_broker_credential(const Authentication& authentication,
+                                                            MetadataLog& metadata) {
+  const SaslClientCredentials* const own = authentication.inter_broker_security().sasl.get();
+  const auto mechanism = own == nullptr ? std::nullopt : as_scram(own->mechanism);
+  if (!mechanism || !is_broker_login(own->user)) co_return std::string();
+  const ScramCredential plain = broker_credential_without_keys(own->user);
+  const protocol::Bytes salted = salt_password(*mechanism, own->password, plain.salt, plain.iterations);
+  const ScramCredential keys = scram_credential_from_salted(*mechanism, salted, plain.salt, plain.iterations);
+  const std::string key = broker_credential_key(own->user, *mechanism);
+  const std::string value = sasl_base64(keys.stored_key).append(",").append(sasl_base64(keys.server_key));
+  if (stored_scram_value(*metadata.image(), key) == value) co_return std::string();
+  DecideMetadata decide = [&key, &value] {
+    return MetadataDecision{record_of_config(ConfigResource::kBroker, kScramResource, key, value)};
+  };
+  const protocol::Result<void> stored = co_await metadata.commit(std::move(decide));
+  if (stored.has_value()) co_return std::string();
+  co_return std::string("cannot store this broker's SCRAM credential: ").append(stored.error().message());
 }
 
 }  // namespace braid::broker

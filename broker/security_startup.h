@@ -12,4 +12,9 @@ namespace braid::broker {
 /// metadata, which must be loaded. Returns why the broker cannot start, or nothing. Lane only.
 boost::asio::awaitable<std::string> start_authentication(Authentication& authentication, MetadataLog& metadata);
 
+/// Stores the credential of this broker's generated password, unless it has none or the metadata has it already.
+/// Returns why the broker cannot start, or nothing. Lane only.
+boost::asio::awaitable<std::string> store_broker_credential(const Authentication& authentication,
+                                                            MetadataLog& metadata);
+
 }  // namespace braid::broker

@@ -27,6 +27,11 @@ inline constexpr std::chrono::milliseconds kReplacedLeaderGrace{500};
 /// That also applies to the calls that begin within this time, unless the broker responds: they may have been queued.
 inline constexpr std::chrono::milliseconds kReplacedLeaderDoubt{2000};
 
+/// How long a silent peer can keep a new broker unready, if no other peer has accepted its login.
+inline constexpr std::chrono::milliseconds kLoginCheckTimeout{3000};
+/// The pause before a failed login of that check is repeated.
+inline constexpr std::chrono::milliseconds kLoginCheckRetry{1000};
+
 /// The longest pause between two looks at the result of a Kerberos step on another thread.
 inline constexpr std::chrono::milliseconds kKerberosPollMax{32};
 

@@ -72,6 +72,17 @@ asio::awaitable<Result<Bytes>> PeerConnector::round_trip(Stream& stream, ByteVie
 }
 
 asio::awaitable<Result<PeerLink>> PeerConnector::connect(HostPort address, Instant deadline) {
+  const SaslClientCredentials* const sasl = authentication_.inter_broker_security().sasl.get();
+  auto connecting = connect_as(sasl, address, deadline);
+  Result<PeerLink> link = co_await std::move(connecting);
+  if (sasl == nullptr || !sasl->fallback || link.error() != make_error_code(TransportErrc::sasl_credentials_rejected))
+    co_return std::move(link);
+  auto repeating = connect_as(sasl->fallback.get(), std::move(address), deadline);
+  co_return co_await std::move(repeating);
+}
+
+asio::awaitable<Result<PeerLink>> PeerConnector::connect_as(const SaslClientCredentials* sasl, HostPort address,
+                                                            Instant deadline) {
   const ClientSecurity& security = authentication_.inter_broker_security();
   const Instant started = clock_.now();
   const bool is_known = brokers_.contains(address);
@@ -90,9 +101,9 @@ asio::awaitable<Result<PeerLink>> PeerConnector::connect(HostPort address, Insta
     const Result<void> checked = co_await check_identity(link.stream, expected, deadline);
     if (checked.has_error()) co_return checked.error();
   }
-  if (!security.sasl) co_return std::move(link);
+  if (sasl == nullptr) co_return std::move(link);
 
-  PeerLogin login(*security.sasl, address.host, clock_, deadline);
+  PeerLogin login(*sasl, address.host, clock_, deadline);
   if (const Result<void> begun = co_await login.begin(); begun.has_error()) co_return begun.error();
   const SaslClient& client = login.client();
   while (!client.done()) {

@@ -15,6 +15,7 @@
 namespace braid::broker {
 
 class Authentication;
+struct SaslClientCredentials;
 
 /// A connection to another broker that is ready for requests.
 struct PeerLink {
@@ -44,6 +45,9 @@ class PeerConnector {
                                                                        protocol::Instant deadline);
 
  private:
+  /// `sasl` is null for a listener without SASL.
+  boost::asio::awaitable<protocol::Result<PeerLink>> connect_as(const SaslClientCredentials* sasl, HostPort address,
+                                                                protocol::Instant deadline);
   boost::asio::awaitable<void> keep_resolving();
   boost::asio::awaitable<protocol::Result<void>> check_identity(Stream& stream, std::int32_t broker,
                                                                 protocol::Instant deadline);

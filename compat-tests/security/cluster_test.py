@@ -13,12 +13,14 @@ from harness.cluster import Cluster
 from harness.etcd import EtcdTls
 from harness.identity_provider import KEY, PROVIDER_JAAS, IdentityProvider
 from harness.records_on_the_wire import fetch, produce, record_batch
-from harness.secure_broker import AUTHORIZER, SASL, TLS
+from harness.secure_broker import AUTHORIZER, SASL, SCRAM_MODULE, TLS
 from harness.wire import frame, header
 from login_client import LoginClient
 
 ETCD_AUTHORITY = Identity("CN=etcd authority")
 ETCD = Identity("CN=etcd", ETCD_AUTHORITY)
+CANNOT_LOG_IN = "the broker cannot log in to the other brokers"
+SCRAM_LOGIN = "listener.name.internal.scram-sha-512.sasl.jaas.config"
 OPEN_STREAM = frame(header(10_000, 0))
 CLUSTER_DENIED, INVALID_REQUEST = 31, 42
 SETTINGS = TLS | SASL | AUTHORIZER | {
@@ -109,6 +111,41 @@ class SecuredCluster(unittest.TestCase):
             with secured_cluster(oauth, mechanisms) as cluster:
                 self.assert_replicates(cluster)
 
+    def test_brokers_with_generated_passwords_need_no_other_user(self):
+        own = {"inter.broker.user.enable": "true", "super.users": "User:__broker;User:ANONYMOUS", "sasl.scram.bootstrap.users": None}
+        with secured_cluster(own) as cluster:
+            self.assert_replicates(cluster)
+            cluster.brokers[1].start()
+            cluster.brokers[1].await_ready()
+            with LoginClient(cluster.brokers[2].internal_port, client_context()) as client:
+                self.assertNotEqual(client.log_in("SCRAM-SHA-512", "__broker-9", "guess").error, 0)
+
+    def test_only_a_broker_that_cannot_log_in_is_unready(self):
+        faults = {"rejected the credentials": {SCRAM_LOGIN: f"{SCRAM_MODULE} username=alice password=wrong;"},
+                  "not allowed ClusterAction": {"sasl.mechanism.inter.broker.protocol": "PLAIN",
+                                                "sasl.jaas.config": SASL["sasl.jaas.config"].replace('alice password="hush-alice', 'bob password="hush-bob')},
+                  "certificate was rejected": {"ssl.keystore.location": ETCD.store, "ssl.truststore.location": ETCD_AUTHORITY.certificate_file}}
+        with secured_cluster({}, brokers=1) as cluster:
+            healthy, newcomer = cluster.brokers[1], cluster.add_broker(start=False)
+            correct = newcomer.settings
+            for cause, settings in faults.items():
+                newcomer.settings = correct | settings
+                newcomer.start()
+                self.assertNotEqual(newcomer.readiness(), [], cause)
+                eventually(lambda: CANNOT_LOG_IN in newcomer.readiness(), cause)
+                self.assertIn(cause, newcomer.logged("cannot log in to a broker")[0])
+                if "certificate" in cause:
+                    healthy.logged("cannot log in to a broker")
+                self.assertEqual(healthy.readiness(), [])
+                self.assertEqual(newcomer.stop(), 0)
+
+    def test_a_peer_that_is_down_does_not_keep_a_broker_unready(self):
+        with secured_cluster({"broker.session.timeout.ms": 600_000}, brokers=1) as cluster:
+            cluster.brokers[1].pause()
+            newcomer = cluster.add_broker()
+            newcomer.await_ready()
+            self.assertEqual(cluster.lease_holders(), [1, 2])
+
     def test_a_token_endpoint_that_is_down_at_startup_is_retried(self):
         with IdentityProvider() as provider:
             provider.keys = []
@@ -124,7 +161,8 @@ class SecuredCluster(unittest.TestCase):
 
     @unittest.skipUnless(os.environ.get("BRAID_FULL"), "a broker retries silently for some seconds")
     def test_a_broker_logs_why_it_cannot_connect(self):
-        with secured_cluster({"ssl.keystore.location": Identity("CN=broker", AUTHORITY, hosts=()).store}, brokers=2) as cluster:
+        with secured_cluster({"ssl.keystore.location": Identity("CN=broker", AUTHORITY, hosts=()).store}, brokers=1) as cluster:
+            cluster.add_broker()
             for trusted, own, cause in ((AUTHORITY, ETCD, "certificate was rejected"), (ETCD_AUTHORITY, SERVER, "cannot reach etcd")):
                 files = {"truststore": trusted.certificate_file, "keystore": own.certificate_file, "key": own.key_file}
                 newcomer = cluster.add_broker({f"cluster.etcd.ssl.{name}.location": path for name, path in files.items()}, start=False)

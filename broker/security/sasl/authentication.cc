@@ -9,6 +9,7 @@
 #include "broker/logging/log.h"
 #include "broker/runtime/workers.h"
 #include "broker/security/kerberos/kerberos_login.h"
+#include "broker/security/sasl/broker_user.h"
 #include "broker/security/sasl/crypto.h"
 #include "broker/security/sasl/gssapi_settings.h"
 #include "broker/security/sasl/jwt_validator.h"
@@ -70,6 +71,14 @@ bool has_scram_password(const SaslListener& sasl, ScramMechanism mechanism, std:
   return equal_secrets(given.stored_key, stored.stored_key);
 }
 
+std::shared_ptr<SaslClientCredentials> generate_broker_login(const SecurityConfig& config, SaslMechanism mechanism) {
+  auto credentials = std::make_shared<SaslClientCredentials>();
+  credentials->mechanism = mechanism;
+  credentials->user = std::string(kBrokerLoginPrefix).append(std::to_string(config.integer("node.id")));
+  credentials->password = random_nonce();
+  return credentials;
+}
+
 }  // namespace
 
 Outcome<> Authentication::load(const Config& config, std::span<const ListenerSettings> listeners) {
@@ -85,7 +94,10 @@ Outcome<> Authentication::load(const Config& config, std::span<const ListenerSet
   bootstrap_users_ = *std::move(users);
   inter_broker_listener_ = inter_broker_listener(config);
   TRY_DO(load_http(config));
-  return load_cluster_clients(config, listeners);
+  TRY_DO(load_cluster_clients(config, listeners));
+  if (config.boolean(kBrokerUserKey) && !(inter_broker_.sasl && as_scram(inter_broker_.sasl->mechanism)))
+    log(LogLevel::kWarning, "config", "inter.broker.user.enable applies only to a cluster whose brokers use SCRAM");
+  return {};
 }
 
 Outcome<> Authentication::load_http(const Config& config) {
@@ -183,6 +195,14 @@ Outcome<> Authentication::load_inter_broker_sasl(const SecurityConfig& config, c
     return config.problem(kKey, "must be one of the inter-broker listener's sasl.enabled.mechanisms");
   const SecurityConfig own = config.for_mechanism(config.text(kKey));
   TRY(const JaasOptions options, load_login_options(own, *mechanism, inter_broker_listener_));
+  if (config.boolean(kBrokerUserKey) && as_scram(*mechanism)) {
+    const auto generated = generate_broker_login(config, *mechanism);
+    if (options.contains("username")) {
+      TRY(generated->fallback, load_sasl_credentials(own, *mechanism, options, clock_, true));
+    }
+    inter_broker_.sasl = generated;
+    return {};
+  }
   TRY(const auto credentials, load_sasl_credentials(own, *mechanism, options, clock_, true));
   inter_broker_.sasl = credentials;
   if (credentials->kerberos) {

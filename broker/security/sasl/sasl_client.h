@@ -35,6 +35,8 @@ struct SaslClientCredentials {
   std::shared_ptr<BearerTokenSource> tokens = {};
   std::string extensions = {};             // as sasl_extensions_of() returns them
   std::vector<std::string> warnings = {};  // about ignored settings, for whoever loaded them to show
+  /// A broker's configured user, for the peers that reject its generated password. It may be null.
+  std::shared_ptr<const SaslClientCredentials> fallback = {};
   /// Derived for the last salt seen, so that only the first connection pays for PBKDF2.
   mutable Published<ScramKeys> scram_keys{std::make_shared<ScramKeys>()};
   std::shared_ptr<KerberosLogin> kerberos = {};

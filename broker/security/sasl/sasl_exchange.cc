@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/config/excerpt.h"
+#include "broker/security/sasl/broker_user.h"
 #include "broker/security/sasl/crypto.h"
 #include "broker/security/sasl/gssapi_exchange.h"
 #include "broker/security/sasl/jwt_validator.h"
@@ -51,7 +52,9 @@ class ScramExchange final : public SaslExchange {
  private:
   /// A user logs in like the owner of a token that never expires.
   Outcome<TokenLogin> find_login(protocol::WallTime now) const {
-    if (!uses_token_) return TokenLogin{.user = user_, .credential = listener_.scram_lookup(user_, mechanism_)};
+    if (!uses_token_)
+      return TokenLogin{.user = is_broker_login(user_) ? std::string(kBrokerUser) : user_,
+                        .credential = listener_.scram_lookup(user_, mechanism_)};
     if (!listener_.token_lookup) return Failure{"delegation tokens need delegation.token.secret.key"};
     return listener_.token_lookup(user_, mechanism_, now);
   }
