@@ -7,7 +7,8 @@ install(FILES completion/braid.fish DESTINATION share/fish/vendor_completions.d)
 install(FILES braid.service DESTINATION lib/systemd/system)
 install(FILES braid.sysusers DESTINATION lib/sysusers.d RENAME braid.conf)
 install(FILES server.properties DESTINATION share/braid)
-install(FILES monitoring/alerts.yml monitoring/dashboard.json DESTINATION share/braid/monitoring)
+install(DIRECTORY kubernetes/chart/monitoring DESTINATION share/braid)
+install(DIRECTORY kubernetes/chart DESTINATION share/braid)
 install(FILES ../LICENSE DESTINATION share/doc/braid RENAME copyright)
 install(FILES /usr/share/doc/libjs-chart.js/copyright DESTINATION share/doc/braid RENAME copyright.chart.js OPTIONAL)  # embedded in the program
 install(FILES /usr/share/doc/libcli11-dev/copyright DESTINATION share/doc/braid RENAME copyright.cli11 OPTIONAL)  # compiled into the program

@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import signal
 import socket
 import subprocess
@@ -32,16 +33,39 @@ BROKER, ETCD = f"{BROKER_POD} containers braid", f"{ETCD_POD} containers etcd"
 TOLERATIONS = [{"key": "dedicated", "operator": "Exists"}]
 AFFINITY = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [{"topologyKey": "host", "labelSelector": {}}]}}
 NODE_PORT, LOAD_BALANCER = {"external.type": "NodePort"}, {"external.type": "LoadBalancer", "external.host": "kafka-{id}.example"}
+EXTRA_VOLUME = {"extraVolumes": [{"name": "token", "csi": {"driver": "example.com"}}], "extraVolumeMounts": [{"name": "token", "mountPath": "/token"}]}
 # Values, a place in the rendered objects, and what must be there.
 EFFECTS = [
+    ({"fullnameOverride": "queue"}, "StatefulSet/queue-etcd spec serviceName", "queue-etcd"),
     ({"replicas": 5}, "StatefulSet/braid spec replicas", 5),
     ({"replicas": 2}, f"{BROKER} env KAFKA_MIN_INSYNC_REPLICAS value", "1"),
     ({"replicas": 1, "etcd.replicas": 0}, f"{BROKER} env KAFKA_CLUSTER_ETCD_ENDPOINTS", None),
     ({"image.registry": "", "image.name": "own", "image.tag": "7"}, f"{BROKER} image", "own:7"),
     ({"image.pullSecrets": ["pull"]}, f"{ETCD_POD} imagePullSecrets", [{"name": "pull"}]),
+    ({"image.pullPolicy": "Never"}, f"{ETCD} imagePullPolicy", "Never"),
+    ({"image.pullPolicy": "Always", "rackLabel": "zone"}, f"{BROKER_POD} initContainers rack imagePullPolicy", "Always"),
+    ({"image.pullPolicy": "Always"}, f"{BROKER} imagePullPolicy", "Always"),
+    ({"image.pullPolicy": "Always"}, "Pod/braid-test spec containers test imagePullPolicy", "Always"),
+    (EXTRA_VOLUME, f"{BROKER_POD} volumes token csi driver", "example.com"),
+    ({**EXTRA_VOLUME, "rackLabel": "zone", "tls.secretName": "tls"}, f"{BROKER} volumeMounts token mountPath", "/token"),
+    ({"serviceAccount.annotations": {"role": "bucket"}}, "ServiceAccount/braid metadata annotations role", "bucket"),
+    ({"serviceAccount.name": "own"}, "ServiceAccount/own kind", "ServiceAccount"),
+    ({"serviceAccount.create": False}, f"{BROKER_POD} serviceAccountName", "default"),
+    ({"serviceAccount.create": False, "serviceAccount.name": "braid", "rackLabel": "zone"}, "ServiceAccount/braid", None),
+    ({"podLabels": {"team": "shop"}}, "StatefulSet/braid spec template metadata labels", {"app.kubernetes.io/name": "braid", "team": "shop"}),
+    ({"priorityClassName": "high"}, f"{BROKER_POD} priorityClassName", "high"),
+    ({"maintenance.enabled": True}, "ConfigMap/braid-maintenance data BRAID_MAINTENANCE", "all"),
+    ({"maintenance.enabled": True, "maintenance.brokers": [0, 2]}, "ConfigMap/braid-maintenance data BRAID_MAINTENANCE", "0,2"),
+    ({"sasl.secretName": "admin"}, f"{BROKER} env KAFKA_INTER_BROKER_USER_ENABLE value", "true"),
+    ({"sasl.secretName": "admin", "sasl.recovery": True}, f"{BROKER} env KAFKA_SASL_ENABLED_MECHANISMS value", "SCRAM-SHA-512,PLAIN"),
+    ({"etcd.dnsCacheSeconds": 0}, f"{ETCD} readinessProbe initialDelaySeconds", 5),
+    ({"etcd.podLabels": {"team": "shop"}}, "StatefulSet/braid-etcd spec template metadata labels team", "shop"),
+    ({"etcd.podAnnotations": {"mesh": "off"}}, "StatefulSet/braid-etcd spec template metadata annotations mesh", "off"),
+    ({"etcd.priorityClassName": "higher"}, f"{ETCD_POD} priorityClassName", "higher"),
     ({"config": {"min.insync.replicas": 3}}, f"{BROKER} env KAFKA_MIN_INSYNC_REPLICAS value", "3"),
     ({"extraEnv": [{"name": "TZ", "value": "UTC"}]}, f"{BROKER} env TZ value", "UTC"),
     ({"extraSecrets": ["s3"]}, f"{BROKER} volumeMounts secret-0 mountPath", "/etc/braid/secrets/s3"),
+    ({"storage.layout": "shared-log"}, f"{BROKER} env KAFKA_STORAGE_LAYOUT value", "shared-log"),
     ({"storage.className": "fast"}, "StatefulSet/braid spec volumeClaimTemplates 0 spec storageClassName", "fast"),
     ({"storage.size": "1Ti"}, "StatefulSet/braid spec volumeClaimTemplates 0 spec resources requests storage", "1Ti"),
     ({"resources": {"limits": {"cpu": 4}}}, f"{BROKER} resources limits", {"cpu": 4, "memory": "2Gi"}),
@@ -78,6 +102,8 @@ REFUSALS = [
     ({"storage.storageClass": "fast"}, "storageClass"),
     ({"tls.secret": "tls"}, "secret"),
     ({"replicas": 0}, "/replicas"),
+    ({"storage.layout": "kafka"}, "/storage/layout"),
+    ({"storage.layout": "hybrid", "config": {"storage.layout": "partition"}}, "config cannot have storage.layout"),
     ({"storage.size": "100GB"}, "/storage/size"),
     ({"etcd.replicas": 2}, "/etcd/replicas"),
     ({"etcd.endpoints": ["etcd:2379"]}, "/etcd/endpoints"),
@@ -96,9 +122,19 @@ REFUSALS = [
     ({"config": {"default.replication.factor": "4"}}, "above replicas"),
     ({"monitoring.labels": {"release": "stack"}}, "monitoring.labels needs"),
     ({"monitoring.alerts": True}, "needs monitoring.serviceMonitor"),
+    ({"enabled": False}, "condition: braid.enabled"),
+    ({"image.pullPolicy": "never"}, "/image/pullPolicy"),
+    ({"serviceAccount.create": False, "serviceAccount.annotations": {"role": "bucket"}}, "needs serviceAccount.create"),
+    ({"etcd.podLabels": {"app.kubernetes.io/name": "own"}}, "podLabels cannot have"),
+    ({"extraVolumes": [{"name": "data", "emptyDir": {}}]}, "which the chart uses"),
+    ({"extraVolumeMounts": EXTRA_VOLUME["extraVolumeMounts"]}, "not in extraVolumes"),
+    ({"maintenance.enabled": True, "maintenance.brokers": [3]}, "the highest is 2"),
+    ({"sasl.recovery": True}, "needs sasl.secretName"),
+    ({"sasl.secretName": "admin", "sasl.recovery": True, "config": {"sasl.enabled.mechanisms": "PLAIN"}}, "your PLAIN users"),
 ]
 EVERYTHING = {**LOAD_BALANCER, "tls.secretName": "tls", "sasl.secretName": "admin", "rackLabel": "zone", "extraSecrets": ["s3", "tls"], "affinity": AFFINITY,
-              "tolerations": TOLERATIONS, "image.pullSecrets": ["pull"], "monitoring": {"serviceMonitor": True, "alerts": True, "dashboard": True}}
+              "tolerations": TOLERATIONS, "image.pullSecrets": ["pull"], "monitoring": {"serviceMonitor": True, "alerts": True, "dashboard": True},
+              **EXTRA_VOLUME, "podLabels": {"team": "shop"}, "serviceAccount.annotations": {"role": "bucket"}, "image.pullPolicy": "Always"}
 
 
 def nested(flat):
@@ -174,6 +210,28 @@ class Values(unittest.TestCase):
             shell(f"helm package {CHART} --destination {folder} && helm lint --strict {folder}/*.tgz")
             self.assertIn("BraidPodsMissing", shell(f"helm template {folder}/*.tgz --values -", yaml.dump(nested(EVERYTHING))))
 
+    def test_a_copy_of_the_chart_is_a_conditional_dependency(self):
+        with tempfile.TemporaryDirectory() as folder:
+            shutil.copytree(CHART, f"{folder}/charts/braid", symlinks=True)
+            dependency = {"name": "braid", "version": "*", "condition": "braid.enabled"}
+            pathlib.Path(folder, "Chart.yaml").write_text(yaml.dump({"apiVersion": "v2", "name": "shop", "version": "1.0.0", "dependencies": [dependency]}))
+            for enabled in (True, False):
+                values = {"global": {"team": "shop"}, "braid": nested({**EVERYTHING, "enabled": enabled})}
+                objects = helm_chart.by_kind_and_name(shell(f"helm template shop {folder} --namespace shop --values -", yaml.dump(values)))
+                self.assertEqual(objects, render(nested(EVERYTHING), release="shop") if enabled else {})
+
+    def test_racks_do_not_change_the_brokers_account(self):
+        for account, expected in (({}, "braid"), ({"name": "own"}, "own"), ({"create": False}, "default"), ({"create": False, "name": "own"}, "own")):
+            without, with_racks = (render({"serviceAccount": account, "rackLabel": label}) for label in ("", "zone"))
+            self.assertEqual({find(without, f"{BROKER_POD} serviceAccountName"), find(with_racks, f"{BROKER_POD} serviceAccountName"),
+                              find(with_racks, "ClusterRoleBinding/braid.shop subjects 0 name")}, {expected})
+
+    def test_the_local_cluster_runs_the_images_that_it_was_given(self):
+        *builds, load, install = helm_chart.guide_blocks("sh", with_docker=True)["on-kind-or-minikube"].splitlines()
+        objects = helm_chart.by_kind_and_name(shell(install.replace("helm install", "helm template")))
+        images = [find(objects, f"{container} image") for container in (BROKER, ETCD)]
+        self.assertEqual(([build.split()[3] for build in builds], load.split()[3:]), (images, images))
+
     def test_every_value_acts(self):
         default = render({})
         for values, place, expected in EFFECTS:
@@ -181,7 +239,7 @@ class Values(unittest.TestCase):
                 self.assertEqual(find(render(nested(values)), place), expected)
                 self.assertNotEqual(find(default, place), expected)
         schema = json.loads((CHART / "values.schema.json").read_text())
-        self.assertEqual({name for values, _, _ in EFFECTS for name in values}, set(value_names(schema, schema["definitions"])) - {"global"})
+        self.assertEqual({name for values, _, _ in EFFECTS for name in values}, set(value_names(schema, schema["definitions"])) - {"global", "enabled"})
 
     def test_bad_values_are_refused(self):
         for values, message in REFUSALS:
@@ -231,7 +289,7 @@ class Values(unittest.TestCase):
 
     def test_the_brokers_stay_super_users_when_others_are_added(self):
         variables = find(render(nested({"sasl.secretName": "admin", "config": {"super.users": "User:eve"}})), f"{BROKER} env KAFKA_SUPER_USERS value")
-        self.assertEqual(variables, "User:$${dir:/etc/braid/secrets/admin:username};User:eve")
+        self.assertEqual(variables, "User:$${dir:/etc/braid/secrets/admin:username};User:__broker;User:eve")
 
     def test_the_brokers_keep_their_login_when_mechanisms_and_users_are_added(self):
         users = "SCRAM-SHA-256=[name=a,password=same],SCRAM-SHA-256=[name=b,password=same]"
@@ -246,7 +304,8 @@ class Values(unittest.TestCase):
 
     def test_every_command_of_the_guide_has_a_test(self):
         in_guest = re.findall(r"(?m)^ +guide (\S+)", (helm_chart.SCRIPTS / "run").read_text())
-        self.assertEqual(set(GUIDE) - set(in_guest), {"enlarge-the-volumes", "monitoring"})
+        operations = re.findall(r'GUIDE\["(.*?)"]', pathlib.Path(__file__).with_name("chart_operations_test.py").read_text())
+        self.assertEqual(set(GUIDE) - set(in_guest) - set(operations), {"enlarge-the-volumes", "monitoring", "a-cloud-role"})
 
 
 class WithApiServer(unittest.TestCase):
@@ -282,7 +341,9 @@ class WithApiServer(unittest.TestCase):
         self.await_pods(6)
         before = self.identities()
         shell(re.sub(r"kubectl rollout status.*", "", commands))
-        self.assertEqual(self.identities(), before)
+        after = self.identities()
+        del after["Service", "braid-etcd-client"]
+        self.assertEqual(after, before)
         self.assertNotIn(":3.4", find(self.live("statefulset"), f"{ETCD} image"))
 
     def expect_helm_in_control(self, helm):
@@ -307,6 +368,32 @@ class WithApiServer(unittest.TestCase):
         shell(f"helm install braid {CHART} --values -", yaml.dump(nested(EVERYTHING)))
         self.await_pods(6)
         shell("helm get hooks braid | kubectl create --validate=strict --filename -")
+
+    def test_an_upgrade_from_0_5_0_does_not_silently_take_a_cloud_role_away(self):
+        old = helm_chart.chart_of_0_5_0(pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())))
+        shell(f"helm install braid {old} --set sasl.secretName=admin")
+        self.await_pods(6)
+        before = self.identities()
+        shell("kubectl annotate serviceaccount/default role=bucket")
+        with self.assertRaisesRegex(AssertionError, "would lose the annotations"):
+            shell(f"helm upgrade braid {CHART} --reset-then-reuse-values")
+        shell(f"helm upgrade braid {CHART} --reuse-values --set serviceAccount.create=false")
+        self.assertEqual(find(self.live("statefulset"), f"{BROKER_POD} serviceAccountName"), "default")
+        self.assertLessEqual(before.items(), self.identities().items())
+
+    def test_the_guide_gives_the_brokers_a_cloud_role(self):
+        shell(f"helm install braid {CHART}; ROLE_ARN=arn:aws:iam::111122223333:role/braid\n{GUIDE['a-cloud-role']}")
+        annotations = find(self.live("serviceaccount"), "ServiceAccount/braid metadata annotations")
+        self.assertEqual(annotations["eks.amazonaws.com/role-arn"], "arn:aws:iam::111122223333:role/braid")
+
+    def test_maintenance_restarts_no_pod_by_itself(self):
+        shell(f"helm install braid {CHART}")
+        lines = (GUIDE["maintenance-mode"] + GUIDE["back-up-and-restore-etcd-2"] + GUIDE["back-up-and-restore-etcd-5"]).splitlines()
+        for upgrade, expected in zip((line for line in lines if line.startswith("helm ")), ("1", None, "all", None), strict=True):
+            shell(upgrade)
+            live = self.live("configmap,statefulset")
+            self.assertEqual(find(live, "ConfigMap/braid-maintenance data BRAID_MAINTENANCE"), expected)
+            self.assertEqual(find(live, "StatefulSet/braid metadata generation"), 1)
 
     def test_the_volumes_grow_while_the_pods_stay(self):
         for index in range(3):

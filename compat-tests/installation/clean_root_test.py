@@ -27,6 +27,7 @@ DRIVERS = ROOT / "compat-tests/clients/drivers"
 # Only `./dev full` runs these, after it has installed FULL_PACKAGES.
 FULL_ONLY = {ROOT / "compat-tests/installation" / name
              for name in ("container_image_test.py", "container_network.py", "deployment_test.py", "image_builder.py",
+                          "chart_operations_test.py", "simulated_kubernetes.py", "guide_shell.py",
                           "chart_test.py", "helm_chart.py", "kubernetes_guest.py", "docker_guest.py", "registry_packages_test.py")}
 FULL_ONLY |= set(ROOT.glob("compat-tests/installation/arm64_*.py")) | {ROOT / "compat-tests/harness/host_network.py"}
 # Only `./dev coverage` runs this, after it has installed gcovr.

@@ -16,11 +16,13 @@ import urllib.parse
 import yaml
 
 import debian_root
+import helm_chart
 from container_network import ContainerNetwork, http_get
 from harness import etcd_releases, fetched
 from harness.broker import PROGRAM
 from harness.http_pages import Page
 from harness.server_process import wait_until
+from simulated_kubernetes import Kubernetes
 
 HERE = pathlib.Path(__file__).resolve().parent
 PACKAGING = HERE.parents[1] / "packaging"
@@ -31,9 +33,8 @@ OBJECTS = {(each["kind"], each["metadata"]["name"]): each for each in yaml.safe_
 RULES = {rule["alert"]: rule["expr"] for group in yaml.safe_load(ALERTS.read_text())["groups"] for rule in group["rules"]}
 # The Compose cluster has no mirror, object store or share group. The tests of those features see these metrics.
 # Those of kube-state-metrics have only unit tests.
-ABSENT_METRICS = ("braid_mirror_", "braid_remote_", "_remotefetch", "braid_schedule_", "braid_share_group_lag", "kube_statefulset_")
+ABSENT_METRICS = ("braid_mirror_", "braid_remote_", "_remotefetch", "braid_schedule_", "braid_share_group_", "kube_statefulset_")
 BROKERS = ["broker-1", "broker-2", "broker-3"]
-NAMESPACE = "shop"
 WAIT_SECONDS = 180
 # Prints what Grafana's own model keeps of a dashboard.
 GRAFANA_MODEL = """
@@ -63,9 +64,7 @@ def leaves(value, path=()):
 
 def entry_script(network):
     """The image's command, with the program under test as `braid`."""
-    if not (network.folder / "braid").exists():
-        (network.folder / "braid").symlink_to(pathlib.Path(PROGRAM).resolve())
-    return ["env", f"PATH={network.folder}:{os.environ['PATH']}", str(PACKAGING / "docker-run")]
+    return ["env", f"PATH={network.path_with_braid(PROGRAM)}", str(PACKAGING / "docker-run")]
 
 
 def cluster_view(server):
@@ -197,55 +196,17 @@ class Compose(unittest.TestCase):
             eventually(lambda: {"BraidMetadataUnavailable", "BraidControllerCount"} <= active_alerts(), "the alerts for etcd")
 
 
-class Pod:
-    """A member of a StatefulSet, with the variables and DNS names that Kubernetes gives it."""
-
-    def __init__(self, stateful_set, index):
-        spec = OBJECTS["StatefulSet", stateful_set]["spec"]
-        self.name = f"{stateful_set}-{index}"
-        self.container, = spec["template"]["spec"]["containers"]
-        self.host = f"{self.name}.{spec['serviceName']}"
-        service = OBJECTS["Service", spec["serviceName"]]["spec"]
-        assert service["publishNotReadyAddresses"] and service["selector"] == spec["template"]["metadata"]["labels"]
-        fields = {"metadata.name": self.name, "metadata.namespace": NAMESPACE, "metadata.labels['apps.kubernetes.io/pod-index']": str(index)}
-        self.environment = {}
-        for variable in self.container["env"]:
-            self.environment[variable["name"]] = (self.expand(variable["value"]) if "value" in variable
-                                                  else fields[variable["valueFrom"]["fieldRef"]["fieldPath"]])
-
-    def expand(self, text):
-        return re.sub(r"\$\((\w+)\)", lambda found: self.environment[found[1]], text)
-
-    def add_to(self, network):
-        command = [self.expand(word) for word in self.container.get("command", [])] or entry_script(network)
-        volumes = [mount["mountPath"] for mount in self.container["volumeMounts"] if mount["name"] == "data"]
-        network.add(self.name, [self.host, f"{self.host}.{NAMESPACE}.svc"], command, self.environment, volumes)
-
-    def passes_probes(self):
-        ports = {port["name"]: port["containerPort"] for port in self.container["ports"]}
-        probes = [probe["httpGet"] for key, probe in self.container.items() if key.endswith("Probe")]
-        return all(http_get(self.host, ports[probe["port"]], probe["path"])[0] == 200 for probe in probes)
-
-
-# Runs `kubectl exec POD -- COMMAND` in the pod's namespace, and prints any other command for the test to carry out.
-KUBECTL = 'kubectl() { if [ "$1" = exec ]; then pod=$2; shift 3; ip netns exec "$pod" "$@" >&2; else echo "$@"; fi; }'
-
-
-class Kubernetes(unittest.TestCase):
+class Manifest(unittest.TestCase):
     def test_every_service_reaches_pods_that_are_not_ready(self):
         self.assertEqual([name for (kind, name), each in OBJECTS.items() if kind == "Service" and not each["spec"].get("publishNotReadyAddresses")], [])
 
     def test_the_manuals_recipe_replaces_an_etcd_member_that_lost_its_volume(self):
-        recipe = re.search(r"## Replacing an etcd member.*?```sh\n(.*?)```", (HERE.parents[1] / "docs/operations/deployment.md").read_text(), re.DOTALL)[1]
-        members = [Pod("braid-etcd", index) for index in range(3)]
         with ContainerNetwork() as network:
-            for pod in members:
-                pod.add_to(network)
-            network.start()
-            for pod in members:
-                eventually(pod.passes_probes, f"the probes of {pod.name}")
+            cluster = Kubernetes(network)
+            cluster.apply({key: each for key, each in OBJECTS.items() if key != ("StatefulSet", "braid")})
+            cluster.roll_out("braid-etcd")
             connected_at = time.monotonic()
-            output("ip", "netns", "exec", "braid-etcd-0", "etcdctl", "put", "key", "kept")
+            cluster.run("kubectl exec braid-etcd-0 -- etcdctl put key kept")
             lost = network.containers["braid-etcd-1"]
             lost.kill()
             shutil.rmtree(lost.directory / "etcd/data")
@@ -255,48 +216,33 @@ class Kubernetes(unittest.TestCase):
             # etcd refuses a change of members until the others have been connected for five seconds.
             eventually(lambda: time.monotonic() > connected_at + 6, "etcd to settle")
 
-            config_maps = {}
-            for line in output("bash", "-ec", f"{KUBECTL}\n{recipe}").splitlines():
-                match line.split():
-                    case ["create", "configmap", name, literal]:
-                        config_maps[name] = dict([literal.removeprefix("--from-literal=").split("=")])
-                    case ["delete", "pvc/data-braid-etcd-1", "pod/braid-etcd-1"]:
-                        shutil.rmtree(lost.directory / "etcd/data", ignore_errors=True)
-                        lost.environment |= config_maps[members[1].container["envFrom"][0]["configMapRef"]["name"]]
-                        lost.start()
-                    case ["rollout", "status", "statefulset/braid-etcd"]:
-                        eventually(members[1].passes_probes, "the new member")
-                    case ["delete", "configmap", name]:
-                        del config_maps[name]
-                    case _:
-                        self.fail(f"the test does not know `kubectl {line}`")
+            cluster.run(helm_chart.guide_blocks("sh", helm_chart.GUIDE.with_name("deployment.md"))["replacing-an-etcd-member"])
             network.containers["braid-etcd-0"].kill()
-            eventually(members[1].passes_probes, "a quorum with the new member")
-            self.assertEqual(output("ip", "netns", "exec", "braid-etcd-1", "etcdctl", "get", "key", "--command-timeout=60s"), "key\nkept\n")
+            eventually(cluster.pods["braid-etcd-1"].passes_probes, "a quorum with the new member")
+            self.assertEqual(cluster.run("kubectl exec braid-etcd-1 -- etcdctl get key --command-timeout=60s"), "key\nkept\n")
 
     def test_the_pods_form_a_cluster_and_survive_a_rolling_restart_and_an_etcd_outage(self):
-        members, brokers = ([Pod(name, index) for index in range(OBJECTS["StatefulSet", name]["spec"]["replicas"])] for name in ("braid-etcd", "braid"))
-        servers = ",".join(f"{pod.host}:9092" for pod in brokers)
         with ContainerNetwork() as network:
+            cluster = Kubernetes(network)
+            cluster.apply(OBJECTS)
+            members, brokers = cluster.members("braid-etcd"), cluster.members("braid")
+            servers = ",".join(f"{pod.name}.braid-brokers:9092" for pod in brokers)
             for pod in members + brokers:
-                pod.add_to(network)
-            network.start()
-            for pod in members + brokers:
-                eventually(pod.passes_probes, f"the probes of {pod.name}")
+                cluster.await_ready(pod)
             eventually(lambda: sorted(broker["id"] for broker in cluster_view(servers)["brokers"]) == [0, 1, 2], "three brokers")
             for pod in reversed(brokers):
                 write_records(servers)
                 self.assertEqual(network.containers[pod.name].stop(), 0)
                 write_records(servers)
                 network.containers[pod.name].start()
-                eventually(pod.passes_probes, f"the probes of {pod.name}")
+                cluster.await_ready(pod)
             eventually(lambda: in_sync_counts(servers) == {3}, "three in-sync replicas")
             self.assertEqual(output("kcat", "-C", "-e", "-b", servers, "-t", "orders"), "record\n" * 60)
 
             for pod in members:
                 network.containers[pod.name].kill()
             for pod in brokers:
-                eventually(lambda pod=pod: Page(http_get(pod.host, 9404, "/metrics")[1]).sum("braid_metadata_available") == 0, "the outage to be noticed")
+                eventually(lambda pod=pod: Page(http_get(pod.address, 9404, "/metrics")[1]).sum("braid_metadata_available") == 0, "the outage to be noticed")
                 self.assertTrue(pod.passes_probes(), pod.name)
 
 

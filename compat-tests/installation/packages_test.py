@@ -24,6 +24,7 @@ UNPRIVILEGED = {"user": 65534, "group": 65534, "extra_groups": []} if os.geteuid
 FULL = bool(os.environ.get("BRAID_FULL"))
 INSTALLED = ["bin/braid", "share/man/man1/braid.1", "share/braid/server.properties", "lib/systemd/system/braid.service",
              "lib/sysusers.d/braid.conf", "share/braid/monitoring/alerts.yml", "share/braid/monitoring/dashboard.json",
+             "share/braid/chart/Chart.yaml", "share/braid/chart/templates/_shared.tpl", "share/braid/chart/monitoring/alerts.yml",
              "share/braid/braid_compat/__main__.py", "share/braid/braid_compat/reports/report.css",
              "share/bash-completion/completions/braid", "share/zsh/vendor-completions/_braid", "share/fish/vendor_completions.d/braid.fish"]
 

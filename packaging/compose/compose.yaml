@@ -67,7 +67,8 @@ services:
     restart: unless-stopped
     ports: ["127.0.0.1:9090:9090"]
     volumes:
-      - ../monitoring:/etc/prometheus:ro
+      - ../monitoring/prometheus.yml:/etc/prometheus/prometheus.yml:ro
+      - ../kubernetes/chart/monitoring/alerts.yml:/etc/prometheus/alerts.yml:ro
       - prometheus:/prometheus
 
   grafana:
@@ -83,7 +84,7 @@ services:
     volumes:
       - ./grafana/datasource.yaml:/etc/grafana/provisioning/datasources/braid.yaml:ro
       - ./grafana/dashboards.yaml:/etc/grafana/provisioning/dashboards/braid.yaml:ro
-      - ../monitoring/dashboard.json:/etc/braid/dashboards/braid.json:ro
+      - ../kubernetes/chart/monitoring/dashboard.json:/etc/braid/dashboards/braid.json:ro
 
 volumes:
   etcd:

@@ -38,6 +38,12 @@ spec:
     matchLabels: {app.kubernetes.io/name: braid-etcd}
 ---
 apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: "braid"
+  labels: {app.kubernetes.io/name: braid}
+---
+apiVersion: v1
 kind: Service
 metadata:
   name: braid-etcd
@@ -49,6 +55,18 @@ spec:
   ports:
     - {name: client, port: 2379}
     - {name: peer, port: 2380}
+---
+# A pod gets a new address when it restarts, and DNS may still return the old one. This Service keeps its address.
+apiVersion: v1
+kind: Service
+metadata:
+  name: braid-etcd-client
+  labels: {app.kubernetes.io/name: braid-etcd}
+spec:
+  publishNotReadyAddresses: true  # a member serves long before it is ready
+  selector: {app.kubernetes.io/name: braid-etcd}
+  ports:
+    - {name: client, port: 2379}
 ---
 apiVersion: v1
 kind: Service
@@ -88,7 +106,8 @@ spec:
     matchLabels: {app.kubernetes.io/name: braid}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: braid}
+      labels:
+        app.kubernetes.io/name: braid
     spec:
       enableServiceLinks: false  # a Service named kafka would add KAFKA_* variables, which are settings
       automountServiceAccountToken: false
@@ -99,6 +118,7 @@ spec:
         runAsUser: 1000
         seccompProfile:
           type: RuntimeDefault
+      serviceAccountName: "braid"
       terminationGracePeriodSeconds: 60
       topologySpreadConstraints:
         - maxSkew: 1
@@ -109,6 +129,8 @@ spec:
       containers:
         - name: braid
           image: registry.example/braid:0.5.0
+          envFrom:
+            - configMapRef: {name: braid-maintenance, optional: true}  # a variable in `env` would restart every broker
           env:
             - name: POD_NAME
               valueFrom:
@@ -124,7 +146,7 @@ spec:
             - name: KAFKA_ADVERTISED_LISTENERS
               value: PLAINTEXT://$(POD_NAME).braid-brokers.$(POD_NAMESPACE).svc:9092
             - name: KAFKA_CLUSTER_ETCD_ENDPOINTS
-              value: http://braid-etcd-0.braid-etcd:2379,http://braid-etcd-1.braid-etcd:2379,http://braid-etcd-2.braid-etcd:2379
+              value: http://braid-etcd-client:2379,http://braid-etcd-0.braid-etcd:2379,http://braid-etcd-1.braid-etcd:2379,http://braid-etcd-2.braid-etcd:2379
             - name: KAFKA_DEFAULT_REPLICATION_FACTOR
               value: "3"
             - name: KAFKA_MIN_INSYNC_REPLICAS
@@ -182,7 +204,8 @@ spec:
     matchLabels: {app.kubernetes.io/name: braid-etcd}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: braid-etcd}
+      labels:
+        app.kubernetes.io/name: braid-etcd
     spec:
       enableServiceLinks: false  # a Service named kafka would add KAFKA_* variables, which are settings
       automountServiceAccountToken: false
@@ -223,6 +246,8 @@ spec:
           # No liveness probe: /health fails without a quorum, and a restart does not restore one.
           readinessProbe:
             httpGet: {path: /health, port: client}
+            # The members find each other through DNS. The next one may stop only when the others know this one's new address.
+            initialDelaySeconds: 35
             periodSeconds: 5
             timeoutSeconds: 5
           resources:

@@ -22,13 +22,28 @@ sasl.jaas.config: >-
 {{- define "braid.defaultSettings" -}}
 default.replication.factor: {{ min .Values.replicas 3 }}
 min.insync.replicas: {{ if ge (int .Values.replicas) 3 }}2{{ else }}1{{ end }}
+{{- with .Values.storage.layout }}
+{{- if hasKey $.Values.config "storage.layout" }}{{ fail "config cannot have storage.layout beside the value storage.layout" }}{{ end }}
+storage.layout: {{ . }}
+{{- end }}
 {{- include "braid.credentials" . }}
 {{- with .Values.sasl.secretName }}
-sasl.enabled.mechanisms: SCRAM-SHA-512
+sasl.enabled.mechanisms: SCRAM-SHA-512{{ if $.Values.sasl.recovery }},PLAIN{{ end }}
+{{- if $.Values.sasl.recovery }}
+{{- range list (include "braid.protocol" $) (and $.Values.external.type "EXTERNAL") | compact }}
+listener.name.{{ lower . }}.plain.sasl.jaas.config: >-
+  org.apache.kafka.common.security.plain.PlainLoginModule required
+  user_${dir:/etc/braid/secrets/{{ $.Values.sasl.secretName }}:username}="${dir:/etc/braid/secrets/{{ $.Values.sasl.secretName }}:password}";
+{{- end }}
+{{- end }}
 sasl.mechanism.inter.broker.protocol: SCRAM-SHA-512
 sasl.scram.bootstrap.users: SCRAM-SHA-512=[name="${dir:/etc/braid/secrets/{{ . }}:username}",password="${dir:/etc/braid/secrets/{{ . }}:password}"]
 authorizer.class.name: org.apache.kafka.metadata.authorizer.StandardAuthorizer
-super.users: User:${dir:/etc/braid/secrets/{{ . }}:username}
+super.users: User:${dir:/etc/braid/secrets/{{ . }}:username};User:__broker
+{{- if or $.Values.etcd.endpoints $.Values.etcd.replicas }}
+{{- /* sasl.jaas.config remains for the peers that do not know this user yet, as during an upgrade. */}}
+inter.broker.user.enable: {{ dig "sasl.mechanism.inter.broker.protocol" "SCRAM" ($.Values.config | default dict) | toString | hasPrefix "SCRAM" }}
+{{- end }}
 {{- end }}
 {{- with .Values.etcd.tlsSecretName }}
 cluster.etcd.ssl.keystore.location: /etc/braid/secrets/{{ . }}/tls.crt
@@ -44,7 +59,7 @@ cluster.etcd.ssl.truststore.location: /etc/braid/secrets/{{ . }}/ca.crt
 {{- $separators := dict "super.users" ";" "config.providers" "," "sasl.enabled.mechanisms" "," }}
 {{- range $key, $value := .Values.config }}
 {{- if and (hasKey $separators $key) (hasKey $settings $key) }}
-{{- $value = concat (list (get $settings $key)) (splitList (get $separators $key) (toString $value)) | compact | uniq | join (get $separators $key) }}
+{{- $value = list (get $settings $key) $value | join (get $separators $key) | splitList (get $separators $key) | compact | uniq | join (get $separators $key) }}
 {{- else if and (eq $key "sasl.scram.bootstrap.users") (hasKey $settings $key) }}
 {{- $value = list (get $settings $key) $value | compact | join "," }}
 {{- end }}
@@ -83,7 +98,9 @@ cluster.etcd.ssl.truststore.location: /etc/braid/secrets/{{ . }}/ca.crt
 - name: KAFKA_ADVERTISED_LISTENERS
   value: {{ $advertised }}
 {{- $endpoints := .Values.etcd.endpoints | default list }}
-{{- range until (include "braid.etcdMembers" . | int) }}
+{{- $members := include "braid.etcdMembers" . | int }}
+{{- if $members }}{{ $endpoints = list (printf "http://%s-etcd-client:2379" $name) }}{{ end }}
+{{- range until $members }}
 {{- $endpoints = append $endpoints (printf "http://%s-etcd-%d.%s-etcd:2379" $name . $name) }}
 {{- end }}
 {{- with $endpoints }}

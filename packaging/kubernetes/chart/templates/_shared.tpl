@@ -1,6 +1,15 @@
 {{/* The name of the brokers' StatefulSet, and the prefix of all other names. Installations keep their volumes only while it stays the same. */}}
 {{- define "braid.name" -}}
-{{ .Release.Name }}{{ if not (contains "braid" .Release.Name) }}-braid{{ end }}
+{{ with .Values.fullnameOverride }}{{ . }}{{ else }}{{ .Release.Name }}{{ if not (contains "braid" .Release.Name) }}-braid{{ end }}{{ end }}
+{{- end }}
+
+{{/* Not empty if the chart creates the brokers' account. With --reuse-values, an earlier release's values lack the newer keys. */}}
+{{- define "braid.createsAccount" -}}
+{{ if dig "create" true (.Values.serviceAccount | default dict) }}true{{ end }}
+{{- end }}
+
+{{- define "braid.account" -}}
+{{ (.Values.serviceAccount).name | default (empty (include "braid.createsAccount" .) | ternary "default" (include "braid.name" .)) }}
 {{- end }}
 
 {{/* The number of bundled etcd members. */}}
@@ -12,13 +21,28 @@
 {{ if .Values.sasl.secretName }}SASL_{{ end }}{{ if .Values.tls.secretName }}SSL{{ else }}PLAINTEXT{{ end }}
 {{- end }}
 
+{{/* A container's image and pull policy. It takes the root context, and the values `image` or `etcd.image`. */}}
 {{- define "braid.image" -}}
-{{ with .Values.image.registry }}{{ . }}/{{ end }}{{ .Values.image.name }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{- $root := first . -}}
+image: {{ with $root.Values.image.registry }}{{ . }}/{{ end }}{{ (last .).name }}:{{ (last .).tag | default $root.Chart.AppVersion }}
+{{- with $root.Values.image.pullPolicy }}
+imagePullPolicy: {{ . }}
+{{- end }}
 {{- end }}
 
 {{/* The names of the Secrets that the brokers mount, separated by spaces. */}}
 {{- define "braid.secrets" -}}
 {{ concat (list .Values.tls.secretName .Values.sasl.secretName .Values.etcd.tlsSecretName) (.Values.extraSecrets | default list) | compact | uniq | join " " }}
+{{- end }}
+
+{{/* It takes the name of a StatefulSet, and the values of its pods. */}}
+{{- define "braid.podMetadata" -}}
+labels:
+  {{- merge (dict "app.kubernetes.io/name" (first .)) ((last .).podLabels | default dict) | toYaml | nindent 2 }}
+{{- with (last .).podAnnotations }}
+annotations:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
 {{- end }}
 
 {{/* The fields that all pods have. It takes the root context, and the values that place this pod. */}}
@@ -35,6 +59,9 @@ imagePullSecrets:
   {{- range . }}
   - name: {{ quote . }}
   {{- end }}
+{{- end }}
+{{- with (last .).priorityClassName }}
+priorityClassName: {{ quote . }}
 {{- end }}
 {{- range $field, $value := pick (last .) "nodeSelector" "tolerations" "affinity" }}
 {{- with $value }}

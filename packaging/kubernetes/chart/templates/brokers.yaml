@@ -13,13 +13,10 @@ spec:
     matchLabels: {app.kubernetes.io/name: {{ $name }}}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: {{ $name }}}
-      {{- with .Values.podAnnotations }}
-      annotations:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- include "braid.podMetadata" (list $name .Values) | nindent 6 }}
     spec:
       {{- include "braid.podFields" (list . .Values) | nindent 6 }}
+      serviceAccountName: {{ include "braid.account" . | quote }}
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
       topologySpreadConstraints:
         {{- with .Values.rackLabel }}
@@ -35,13 +32,14 @@ spec:
           labelSelector:
             matchLabels: {app.kubernetes.io/name: {{ $name }}}
       {{- if .Values.rackLabel }}
-      serviceAccountName: {{ $name }}
       initContainers:
         {{- include "braid.rackContainer" . | nindent 8 }}
       {{- end }}
       containers:
         - name: braid
-          image: {{ include "braid.image" . }}
+          {{- include "braid.image" (list . .Values.image) | nindent 10 }}
+          envFrom:
+            - configMapRef: {name: {{ $name }}-maintenance, optional: true}  # a variable in `env` would restart every broker
           env:
             - name: POD_NAME
               valueFrom:
@@ -93,13 +91,40 @@ spec:
             {{- if .Values.rackLabel }}
             - {name: rack, mountPath: /etc/braid/rack, readOnly: true}
             {{- end }}
-      {{- with print (include "braid.secretVolumes" .) (include "braid.rackVolumes" .) }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+      {{- $volumes := print (include "braid.secretVolumes" .) (include "braid.rackVolumes" .) }}
+      {{- with .Values.extraVolumes }}{{ $volumes = print $volumes "\n" (toYaml .) }}{{ end }}
+      {{- with $volumes }}
       volumes:
         {{- trim . | nindent 8 }}
       {{- end }}
   {{- include "braid.claim" .Values.storage | nindent 2 }}
 ---
 {{ include "braid.disruptionBudget" $name }}
+{{- if include "braid.createsAccount" . }}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ include "braid.account" . | quote }}
+  labels: {app.kubernetes.io/name: {{ $name }}}
+  {{- with (.Values.serviceAccount).annotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+{{- end }}
+{{- if (.Values.maintenance).enabled }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-maintenance
+  labels: {app.kubernetes.io/name: {{ $name }}}
+data:
+  BRAID_MAINTENANCE: {{ join "," (.Values.maintenance.brokers | default (list "all")) | quote }}
+{{- end }}
 {{- if ne (include "braid.protocol" .) "PLAINTEXT" }}
 ---
 apiVersion: v1
@@ -112,9 +137,9 @@ data:
     bootstrap.servers={{ $name }}-brokers.{{ .Release.Namespace }}.svc:9092
     security.protocol={{ include "braid.protocol" . }}
     {{- if .Values.sasl.secretName }}
-    sasl.mechanism=SCRAM-SHA-512
+    sasl.mechanism={{ if .Values.sasl.recovery }}PLAIN{{ else }}SCRAM-SHA-512{{ end }}
     {{- end }}
     {{- range $key, $value := include "braid.credentials" . | fromYaml }}
-    {{ $key }}={{ $value }}
+    {{ $key }}={{ if $.Values.sasl.recovery }}{{ replace "scram.ScramLoginModule" "plain.PlainLoginModule" $value }}{{ else }}{{ $value }}{{ end }}
     {{- end }}
 {{- end }}

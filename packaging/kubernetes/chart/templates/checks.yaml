@@ -2,8 +2,11 @@
 {{- $name := include "braid.name" . }}
 {{- $members := include "braid.etcdMembers" . | int }}
 {{- $isCluster := or $members .Values.etcd.endpoints }}
+{{- if not (dig "enabled" true (pick .Values "enabled")) }}
+{{- fail "enabled=false acts only through a parent chart, whose dependency must have `condition: braid.enabled`" }}
+{{- end }}
 {{- if or (gt (len $name) 47) (not (regexMatch "^[a-z][a-z0-9-]*$" $name)) }}
-{{- fail (printf "the name %s must begin with a letter, and have no dot and at most 47 characters; choose another release name" $name) }}
+{{- fail (printf "the name %s must begin with a letter, and have no dot and at most 47 characters; choose another release name or fullnameOverride" $name) }}
 {{- end }}
 {{- if and (not $isCluster) (gt (int .Values.replicas) 1) }}
 {{- fail "several brokers need etcd: set etcd.replicas or etcd.endpoints, or replicas=1" }}
@@ -29,6 +32,39 @@
 {{- if and .Values.monitoring.alerts (not .Values.monitoring.serviceMonitor) }}
 {{- fail "monitoring.alerts needs monitoring.serviceMonitor, whose labels the rules select" }}
 {{- end }}
+{{- if and .Values.sasl.recovery (not .Values.sasl.secretName) }}
+{{- fail "sasl.recovery needs sasl.secretName" }}
+{{- end }}
+{{- if and .Values.sasl.recovery (regexMatch `mechanisms":"[^"]*PLAIN` (toJson .Values.config)) }}
+{{- fail "sasl.recovery would replace your PLAIN users; add the administrator to them instead" }}
+{{- end }}
+{{- if and (.Values.serviceAccount).annotations (not (include "braid.createsAccount" .)) }}
+{{- fail "serviceAccount.annotations needs serviceAccount.create; annotate an existing account yourself" }}
+{{- end }}
+{{- range list .Values.podLabels .Values.etcd.podLabels }}
+{{- if hasKey (default dict .) "app.kubernetes.io/name" }}
+{{- fail "podLabels cannot have app.kubernetes.io/name, by which the chart selects its pods" }}
+{{- end }}
+{{- end }}
+{{- $extraVolumes := list }}
+{{- range .Values.extraVolumes }}
+{{- if regexMatch "^(data|client|rack|api|secret-[0-9]+)$" .name }}
+{{- fail (printf "extraVolumes cannot have the name %s, which the chart uses" .name) }}
+{{- end }}
+{{- $extraVolumes = append $extraVolumes .name }}
+{{- end }}
+{{- range .Values.extraVolumeMounts }}
+{{- if not (has .name (append $extraVolumes "data")) }}
+{{- fail (printf "extraVolumeMounts names the volume %s, which is not in extraVolumes" .name) }}
+{{- end }}
+{{- end }}
+{{- if (.Values.maintenance).enabled }}
+{{- range .Values.maintenance.brokers }}
+{{- if ge (int .) (int $.Values.replicas) }}
+{{- fail (printf "maintenance.brokers has the id %v, but the highest is %d" . (sub $.Values.replicas 1)) }}
+{{- end }}
+{{- end }}
+{{- end }}
 
 {{- $owned := list "node.id" "broker.id" "listeners" "advertised.listeners" "listener.security.protocol.map" "inter.broker.listener.name"
   "security.inter.broker.protocol" "http.listener" "log.dir" "log.dirs" "cluster.etcd.endpoints" }}
@@ -53,6 +89,13 @@
 {{- end }}
 {{- if and $wasCluster (not $.Values.etcd.endpoints) (not (and $members (contains (printf "//%s-etcd-0." $name) $template))) }}
 {{- fail "the cluster's metadata is in an existing etcd; keep etcd.endpoints" }}
+{{- end }}
+{{- /* Up to 0.5.0, the brokers had the namespace's default account, which may carry their cloud role or pull secrets. */}}
+{{- if and (not .spec.template.spec.serviceAccountName) (include "braid.createsAccount" $) (not ($.Values.serviceAccount).name) }}
+{{- $default := lookup "v1" "ServiceAccount" $.Release.Namespace "default" }}
+{{- if or ($default.metadata).annotations $default.imagePullSecrets }}
+{{- fail (printf "the brokers would lose the annotations or pull secrets of the account `default`; keep it with serviceAccount.create=false, or move to a new one with serviceAccount.name=%s" $name) }}
+{{- end }}
 {{- end }}
 {{- if lt (add1 $.Values.replicas) (int .spec.replicas) }}
 {{- fail (printf "replicas=%v would remove several of the %v brokers at once, which can take partitions offline; drain and remove one at a time" $.Values.replicas .spec.replicas) }}

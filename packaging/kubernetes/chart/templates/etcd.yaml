@@ -15,6 +15,18 @@ spec:
     - {name: client, port: 2379}
     - {name: peer, port: 2380}
 ---
+# A pod gets a new address when it restarts, and DNS may still return the old one. This Service keeps its address.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-client
+  labels: {app.kubernetes.io/name: {{ $name }}}
+spec:
+  publishNotReadyAddresses: true  # a member serves long before it is ready
+  selector: {app.kubernetes.io/name: {{ $name }}}
+  ports:
+    - {name: client, port: 2379}
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -28,7 +40,7 @@ spec:
     matchLabels: {app.kubernetes.io/name: {{ $name }}}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: {{ $name }}}
+      {{- include "braid.podMetadata" (list $name .Values.etcd) | nindent 6 }}
     spec:
       {{- include "braid.podFields" (list . .Values.etcd) | nindent 6 }}
       topologySpreadConstraints:
@@ -41,7 +53,7 @@ spec:
         {{- end }}
       containers:
         - name: etcd
-          image: {{ with .Values.image.registry }}{{ . }}/{{ end }}{{ .Values.etcd.image.name }}:{{ .Values.etcd.image.tag }}
+          {{- include "braid.image" (list . .Values.etcd.image) | nindent 10 }}
           env:
             - name: POD_NAME
               valueFrom:
@@ -63,6 +75,8 @@ spec:
           # No liveness probe: /health fails without a quorum, and a restart does not restore one.
           readinessProbe:
             httpGet: {path: /health, port: client}
+            # The members find each other through DNS. The next one may stop only when the others know this one's new address.
+            initialDelaySeconds: {{ add (dig "dnsCacheSeconds" 30 .Values.etcd) 5 }}
             periodSeconds: 5
             timeoutSeconds: 5
           resources:

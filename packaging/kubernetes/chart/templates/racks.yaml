@@ -1,7 +1,7 @@
 {{- /* Before Kubernetes 1.35, a pod can learn a label of its node only from the API server. The image has no HTTP client but openssl. */}}
 {{- define "braid.rackContainer" -}}
 - name: rack
-  image: {{ include "braid.image" . }}
+  {{- include "braid.image" (list . .Values.image) | nindent 2 }}
   env:
     - name: NODE
       valueFrom:
@@ -45,12 +45,6 @@
 
 {{- if .Values.rackLabel }}
 {{- $name := include "braid.name" . }}
-apiVersion: v1
-kind: ServiceAccount
-metadata:
-  name: {{ $name }}
-  labels: {app.kubernetes.io/name: {{ $name }}}
----
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -66,5 +60,5 @@ metadata:
   labels: {app.kubernetes.io/name: {{ $name }}}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $name }}.{{ .Release.Namespace }}}
 subjects:
-  - {kind: ServiceAccount, name: {{ $name }}, namespace: {{ quote .Release.Namespace }}}
+  - {kind: ServiceAccount, name: {{ include "braid.account" . | quote }}, namespace: {{ quote .Release.Namespace }}}
 {{- end }}

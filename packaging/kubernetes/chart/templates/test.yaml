@@ -11,7 +11,7 @@ spec:
   {{- include "braid.podFields" (list . (omit .Values "affinity")) | nindent 2 }}
   containers:
     - name: test
-      image: {{ include "braid.image" . }}
+      {{- include "braid.image" (list . .Values.image) | nindent 6 }}
       env:
         - name: BRAID_BOOTSTRAP_SERVER
           value: {{ $name }}.{{ .Release.Namespace }}.svc:9092
