@@ -3,9 +3,11 @@
 #include <utility>
 #include <vector>
 
+#include "broker/api/consumer_lag.h"
 #include "broker/coordinator/groups/group_coordinator.h"
 #include "broker/peer/leader_offsets.h"
 #include "broker/runtime/spawn.h"
+#include "broker/runtime/together.h"
 #include "broker/share/state/share_coordinator.h"
 
 namespace braid::broker {
@@ -28,17 +30,43 @@ boost::asio::awaitable<void> HighWatermarks::load(const std::set<std::string>& n
       const PartitionState* const state = topic->partitions.find(index);
       if (state == nullptr || has_broker(state->isr, image->node_id)) continue;
       query.partitions.emplace_back(topic, index);
+      remote_.try_emplace({topic->id, index});
     }
   }
-  const auto offsets = co_await load_leader_offsets(node_.peers, node_.lane.loop(), *image, query);
-  for (const auto& [key, offset] : offsets) remote_[key] = offset;
+  if (query.partitions.empty()) co_return;
+  LeaderOffsetsQuery starts = query;
+  starts.timestamp = LeaderOffsetsQuery::kEarliest;
+  requested_ms_ = node_.clock.wall_now().milliseconds;
+  const auto request = [&](std::size_t i) { return load_remote(*image, i == 0 ? query : starts); };
+  co_await together(node_.lane.loop(), 2, request);
+}
+
+boost::asio::awaitable<void> HighWatermarks::load_remote(const MetadataImage& image, const LeaderOffsetsQuery& query) {
+  const auto offsets = co_await load_leader_offsets(node_.peers, node_.lane.loop(), image, query);
+  for (const auto& [key, offset] : offsets)
+    (query.timestamp == LeaderOffsetsQuery::kEarliest ? remote_[key].start : remote_[key].end) = offset;
 }
 
 std::optional<std::int64_t> HighWatermarks::find(const TopicImage& topic, std::int32_t index) const {
-  if (const auto found = remote_.find({topic.id, index}); found != remote_.end()) return found->second;
+  if (const auto found = remote_.find({topic.id, index}); found != remote_.end()) return found->second.end;
   const Partition* const partition = node_.registry.find(topic.id, index);
   if (partition == nullptr) return std::nullopt;
   return partition->high_watermark().value;
+}
+
+bool HighWatermarks::is_empty(const TopicImage& topic, std::int32_t index) const {
+  if (const auto found = remote_.find({topic.id, index}); found != remote_.end())
+    return found->second.end && found->second.start.value_or(0) >= *found->second.end;
+  const Partition* const partition = node_.registry.find(topic.id, index);
+  return partition != nullptr && partition->log_start() >= partition->high_watermark();
+}
+
+bool HighWatermarks::is_beyond_end(const TopicImage& topic, std::int32_t index, std::int64_t offset,
+                                   std::int64_t stored_ms) const {
+  if (const auto found = remote_.find({topic.id, index}); found != remote_.end())
+    return stored_ms < requested_ms_ && offset > found->second.end.value_or(INT64_MAX);
+  const Partition* const partition = node_.registry.find(topic.id, index);
+  return partition != nullptr && offset > partition->view().end.value;
 }
 
 boost::asio::awaitable<std::set<std::string>> HighWatermarks::consumed_topics() const {
@@ -47,7 +75,7 @@ boost::asio::awaitable<std::set<std::string>> HighWatermarks::consumed_topics() 
   for (const auto& group_log : logs) {
     if (!group_log->is_loaded()) continue;
     for (const auto& group : group_log->machine().durable().groups())
-      for (const auto& topic : group.second.offsets) names.insert(topic.first);
+      for (const std::string& topic : consumed_topics_of(group_log->machine(), group.first)) names.insert(topic);
     co_await yield_to(node_.lane.loop());
   }
   const auto image = node_.metadata.image();

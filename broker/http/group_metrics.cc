@@ -53,18 +53,22 @@ void add_groups(const MetricsSnapshot& snapshot, MetricFamilies& page) {
     return MetricFamilies::Labels{{"consumergroup", snapshot.groups[topic.group].name}, {"topic", topic.topic}};
   };
   page.gauge("kafka_consumergroup_lag_sum", "consumer lag of the group, summed over the topic's partitions");
-  for (const GroupTopicFigures& topic : snapshot.group_topics) page.add(topic.lag, labels(topic));
+  for (const GroupTopicFigures& topic : snapshot.group_topics)
+    if (const auto total = topic.lag.total()) page.add(*total, labels(topic));
+  page.gauge("braid_consumergroup_unknown_lag_partitions",
+             "partitions of the topic on which the group's lag is unknown");
+  for (const GroupTopicFigures& topic : snapshot.group_topics) page.add(topic.lag.unknown_partitions, labels(topic));
   if (snapshot.detail != MetricsDetail::kPartitions) return;
-  const auto each = [&](const char* name, const char* help, std::int64_t GroupOffsetFigures::* member) {
-    page.gauge(name, help);
-    for (const GroupOffsetFigures& offset : snapshot.group_offsets) {
-      MetricFamilies::Labels of = labels(snapshot.group_topics[offset.of]);
-      of.push_back({"partition", std::to_string(offset.partition)});
-      page.add(offset.*member, std::move(of));
-    }
+  const auto partition_labels = [&](const GroupOffsetFigures& offset) {
+    MetricFamilies::Labels of = labels(snapshot.group_topics[offset.of]);
+    of.push_back({"partition", std::to_string(offset.partition)});
+    return of;
   };
-  each("kafka_consumergroup_current_offset", "the offset that the group has committed", &GroupOffsetFigures::offset);
-  each("kafka_consumergroup_lag", "consumer lag: high watermark minus committed offset", &GroupOffsetFigures::lag);
+  page.gauge("kafka_consumergroup_current_offset", "the offset that the group has committed");
+  for (const GroupOffsetFigures& offset : snapshot.group_offsets) page.add(offset.offset, partition_labels(offset));
+  page.gauge("kafka_consumergroup_lag", "consumer lag: high watermark minus committed offset");
+  for (const GroupOffsetFigures& offset : snapshot.group_offsets)
+    if (offset.lag) page.add(*offset.lag, partition_labels(offset));
 }
 
 }  // namespace braid::broker

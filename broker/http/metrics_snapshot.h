@@ -5,11 +5,13 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "broker/api/lag_sum.h"
 #include "broker/coordinator/groups/group_state.h"
 #include "broker/coordinator/transactions/transaction_log.h"
 #include "broker/http/replication_figures.h"
@@ -72,14 +74,14 @@ struct GroupFigures {
 struct GroupTopicFigures {
   std::size_t group = 0;  // place in `groups`
   std::string topic;
-  std::int64_t lag = 0;  // of all partitions with an offset
+  LagSum lag = {};
 };
 
 struct GroupOffsetFigures {
   std::size_t of = 0;  // place in `group_topics`
   std::int32_t partition = 0;
   std::int64_t offset = 0;
-  std::int64_t lag = 0;
+  std::optional<std::int64_t> lag = {};
 };
 
 /// The metadata log, as a quorum of one.

@@ -1,36 +1,45 @@
 #include "broker/http/share_metrics.h"
 
-#include "broker/api/high_watermarks.h"
+#include "broker/api/consumer_lag.h"
 #include "broker/http/metrics_parts.h"
 #include "broker/share/delivery/share_sessions.h"
 
 namespace braid::broker {
 
-ShareFigures share_figures(const Node& node, const HighWatermarks* watermarks) {
+ShareFigures share_figures(const Node& node) {
   const DeliveryContext& delivery = node.share_sessions.context();
-  ShareFigures figures{node.share_sessions.size(),
-                       node.share_sessions.partition_count(),
-                       delivery.counters.acquired,
-                       delivery.counters.acknowledged,
-                       delivery.counters.expired_locks,
-                       delivery.counters.state_writes,
-                       delivery.dead_letters.written_count(),
-                       delivery.dead_letters.dropped_count(),
-                       node.share_sessions.waiting_count(),
-                       delivery.counters.deleted_while_waiting};
-  if (watermarks == nullptr) return figures;
-  const auto image = node.metadata.image();
+  return {node.share_sessions.size(),
+          node.share_sessions.partition_count(),
+          delivery.counters.acquired,
+          delivery.counters.acknowledged,
+          delivery.counters.expired_locks,
+          delivery.counters.state_writes,
+          delivery.dead_letters.written_count(),
+          delivery.dead_letters.dropped_count(),
+          node.share_sessions.waiting_count(),
+          delivery.counters.deleted_while_waiting};
+}
+
+std::vector<SharePosition> share_positions(const Node& node) {
+  std::vector<SharePosition> positions;
   for (const auto& state_log : node.share_coordinator.runtime().logs()) {
     if (!state_log->is_loaded()) continue;
-    for (const auto& [key, entry] : state_log->table().entries()) {
-      const TopicImage* const topic = image->find(key.topic);
-      if (topic == nullptr) continue;
-      const std::int64_t lag =
-          entry.state.lag(watermarks->find(image->stored_topic(*topic), key.partition).value_or(-1));
-      if (lag >= 0) figures.lags[{key.group, topic->name}] += lag;
-    }
+    for (const auto& [key, entry] : state_log->table().entries())
+      positions.push_back({key.group, key.topic, key.partition, entry.state.start_offset, entry.state.complete_count});
   }
-  return figures;
+  return positions;
+}
+
+void add_share_lags(const Node& node, const std::vector<SharePosition>& positions, const HighWatermarks& watermarks,
+                    ShareFigures& figures) {
+  const auto image = node.metadata.image();
+  for (const SharePosition& each : positions) {
+    const TopicImage* const topic = image->find(each.topic);
+    if (topic == nullptr) continue;
+    const ShareState state{.start_offset = each.start_offset, .complete_count = each.complete_count};
+    figures.lags[{each.group, topic->name}].add(
+        share_lag(watermarks, image->stored_topic(*topic), each.partition, state));
+  }
 }
 
 void add_share_metrics(const ShareFigures& figures, MetricFamilies& page) {
@@ -53,7 +62,11 @@ void add_share_metrics(const ShareFigures& figures, MetricFamilies& page) {
   page.add(figures.dropped_dead_letters, {{"outcome", "dropped"}});
   if (figures.lags.empty()) return;
   page.gauge("braid_share_group_lag", "incomplete offsets in the partitions whose state this broker stores");
-  for (const auto& [names, lag] : figures.lags) page.add(lag, {{"group", names.first}, {"topic", names.second}});
+  for (const auto& [names, lag] : figures.lags)
+    if (const auto total = lag.total()) page.add(*total, {{"group", names.first}, {"topic", names.second}});
+  page.gauge("braid_share_group_unknown_lag_partitions", "those partitions whose lag is unknown");
+  for (const auto& [names, lag] : figures.lags)
+    page.add(lag.unknown_partitions, {{"group", names.first}, {"topic", names.second}});
 }
 
 }  // namespace braid::broker

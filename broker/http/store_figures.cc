@@ -3,8 +3,9 @@
 #include <algorithm>
 #include <optional>
 #include <string>
+#include <vector>
 
-#include "broker/api/high_watermarks.h"
+#include "broker/api/consumer_lag.h"
 #include "broker/coordinator/groups/group_coordinator.h"
 #include "broker/coordinator/transactions/limits.h"
 #include "broker/coordinator/transactions/transaction_coordinator.h"
@@ -87,21 +88,22 @@ asio::awaitable<void> add_topics(const Node& node, std::shared_ptr<MetricsSnapsh
   }
 }
 
-/// What the snapshot's last group has left of a topic.
-void add_group_topic(const Node& node, const HighWatermarks& watermarks, const std::string& name,
-                     const DurableGroups::Partitions& offsets, MetricsSnapshot& snapshot) {
+/// What the snapshot's last group has left of a topic. Returns the number of partitions that it looked at.
+std::size_t add_group_topic(const Node& node, const HighWatermarks& watermarks, const std::string& name,
+                            const DurableGroups::Partitions& offsets, MetricsSnapshot& snapshot) {
   const auto image = node.metadata.image();
   const TopicImage* const topic = image->find_stored(name);
-  if (topic == nullptr) return;  // it was deleted just now
-  GroupTopicFigures& figures = snapshot.group_topics.emplace_back(snapshot.groups.size() - 1, name, 0);
-  for (const auto& [index, committed] : offsets) {
-    const std::optional<std::int64_t> end = watermarks.find(*topic, index);
-    if (!end) continue;
-    const std::int64_t lag = std::max<std::int64_t>(0, *end - committed.offset);
-    figures.lag += lag;
-    if (snapshot.detail == MetricsDetail::kPartitions && snapshot.group_offsets.size() < kGroupOffsetsShownMax)
-      snapshot.group_offsets.push_back({snapshot.group_topics.size() - 1, index, committed.offset, lag});
+  if (topic == nullptr) return 0;
+  GroupTopicFigures& figures = snapshot.group_topics.emplace_back(GroupTopicFigures{snapshot.groups.size() - 1, name});
+  for (std::int32_t index = 0; index < topic->partition_count; ++index) {
+    const CommittedOffset* const committed = find_commit(offsets, index);
+    const std::optional<std::int64_t> lag = committed_lag(watermarks, *topic, index, committed);
+    figures.lag.add(lag);
+    if (committed != nullptr && snapshot.detail == MetricsDetail::kPartitions &&
+        snapshot.group_offsets.size() < kGroupOffsetsShownMax)
+      snapshot.group_offsets.push_back({snapshot.group_topics.size() - 1, index, committed->offset, lag});
   }
+  return static_cast<std::size_t>(topic->partition_count);
 }
 
 /// Groups and their topics are found again by name after each turn: any of them may be gone.
@@ -112,13 +114,11 @@ asio::awaitable<void> add_groups(const Node& node, const HighWatermarks& waterma
   for (auto group = groups.groups().begin(); group != groups.groups().end();) {
     const std::string name = group->first;
     snapshot->groups.push_back({name, machine.groups().summarize(name).member_count});
-    std::string last_topic;
-    for (const DurableGroups::DurableGroup* of = &group->second; of != nullptr; of = groups.find(name)) {
-      const auto topic = of->offsets.upper_bound(last_topic);
-      if (topic == of->offsets.end()) break;
-      last_topic = topic->first;
-      add_group_topic(node, watermarks, last_topic, topic->second, *snapshot);
-      if (turn.is_over(topic->second.size())) co_await yield_to(node.lane.loop());
+    const SubscribedTopics topics = consumed_topics_of(machine, name);
+    for (const std::string& topic : topics) {
+      const std::size_t partitions =
+          add_group_topic(node, watermarks, topic, committed_offsets_of(machine, name, topic), *snapshot);
+      if (turn.is_over(partitions)) co_await yield_to(node.lane.loop());
     }
     if (turn.is_over(1)) co_await yield_to(node.lane.loop());
     group = groups.groups().upper_bound(name);
@@ -127,8 +127,12 @@ asio::awaitable<void> add_groups(const Node& node, const HighWatermarks& waterma
 
 asio::awaitable<void> add_all_groups(const Node& node, std::shared_ptr<MetricsSnapshot> snapshot) {
   HighWatermarks watermarks(node);
-  if (snapshot->detail != MetricsDetail::kBroker) co_await watermarks.load();
-  snapshot->share = share_figures(node, snapshot->detail != MetricsDetail::kBroker ? &watermarks : nullptr);
+  snapshot->share = share_figures(node);
+  if (snapshot->detail != MetricsDetail::kBroker) {
+    const std::vector<SharePosition> positions = share_positions(node);
+    co_await watermarks.load();
+    add_share_lags(node, positions, watermarks, snapshot->share);
+  }
   snapshot->schedule = schedule_figures(node);
   snapshot->tiering = tiering_figures(node);
   const auto logs = node.groups.logs();

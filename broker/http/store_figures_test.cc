@@ -55,10 +55,11 @@ TEST(StoreFigures, LagIsWhatAGroupHasNotCommitted) {
   ASSERT_EQ(told.group_topics.size(), 1U);
   EXPECT_EQ(told.groups[told.group_topics[0].group].name, "g");
   EXPECT_EQ(told.group_topics[0].topic, "t");
-  EXPECT_EQ(told.group_topics[0].lag, 3);
+  EXPECT_EQ(told.group_topics[0].lag.total(), 3);
+  EXPECT_EQ(told.group_topics[0].lag.unknown_partitions, 1);
   ASSERT_EQ(told.group_offsets.size(), 3U);
   const std::vector<std::int64_t> offsets = {2, 7, 99};
-  const std::vector<std::int64_t> lags = {3, 0, 0};
+  const std::vector<std::optional<std::int64_t>> lags = {3, 0, std::nullopt};
   for (std::size_t i = 0; i < 3; ++i) {
     EXPECT_EQ(told.group_offsets[i].partition, static_cast<std::int32_t>(i));
     EXPECT_EQ(told.group_offsets[i].offset, offsets[i]) << i;

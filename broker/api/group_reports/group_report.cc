@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/api/high_watermarks.h"
+#include "broker/api/consumer_lag.h"
 #include "broker/api/share/share_progress.h"
 #include "broker/coordinator/groups/embedded_protocol.h"
 #include "broker/coordinator/groups/group.h"
@@ -66,34 +66,33 @@ struct SummaryScope {
 };
 
 struct GroupTotals {
-  std::size_t topics = 0;
-  std::int64_t lag = 0;
-  std::int64_t partitions_unavailable = 0;  // their lag is unknown
+  std::size_t topics = 0;  // with offsets
+  LagSum lag = {};
+  std::int64_t partitions_unavailable = 0;  // of those with an offset
   std::int64_t partitions_uncommitted = 0;  // of the topics that the group has offsets for or subscribes to
 };
 
+json::value lag_json(std::optional<std::int64_t> lag) { return lag ? json::value(*lag) : json::value(); }
+
 /// Adds one topic to `totals`, and its partitions to `page` if there is one.
-void add_topic_lag(const ReportSources& sources, const HighWatermarks& watermarks, const std::string& name,
+void add_topic_lag(const HighWatermarks& watermarks, const std::string& name, const TopicImage& topic,
                    const DurableGroups::Partitions& offsets, OffsetRows* page, GroupTotals& totals) {
-  ++totals.topics;
-  const auto image = sources.node.metadata.image();
-  const TopicImage* const topic = image->find_stored(name);
-  if (topic == nullptr) return;
-  totals.partitions_uncommitted += topic->partition_count;
-  for (const auto& [index, committed] : offsets) {
-    if (index >= 0 && index < topic->partition_count) --totals.partitions_uncommitted;
-    const std::optional<std::int64_t> known = watermarks.find(*topic, index);
-    if (!known && index >= 0 && index < topic->partition_count) ++totals.partitions_unavailable;
-    if (!known) continue;
-    const std::int64_t end = *known;
-    const std::int64_t lag = end - std::clamp<std::int64_t>(committed.offset, 0, end);  // clients can commit any number
-    totals.lag += lag;
-    if (page != nullptr && page->selects_next())
+  for (std::int32_t index = 0; index < topic.partition_count; ++index) {
+    const CommittedOffset* const committed = find_commit(offsets, index);
+    const std::optional<std::int64_t> lag = committed_lag(watermarks, topic, index, committed);
+    totals.lag.add(lag);
+    if (committed == nullptr) {
+      ++totals.partitions_uncommitted;
+      continue;
+    }
+    const std::optional<std::int64_t> end = watermarks.find(topic, index);
+    if (!end) ++totals.partitions_unavailable;
+    if (end && page != nullptr && page->selects_next())
       page->items.push_back(json::object{{"topic", name},
                                          {"partition", index},
-                                         {"committed_offset", committed.offset},
-                                         {"high_watermark", end},
-                                         {"lag", lag}});
+                                         {"committed_offset", committed->offset},
+                                         {"high_watermark", *end},
+                                         {"lag", lag_json(lag)}});
   }
 }
 
@@ -103,7 +102,8 @@ json::object group_json(const std::string& name, const ListedGroup& group, const
           {"type", name_of(group.type)},
           {"members", group.member_count},
           {"topics", totals.topics},
-          {"lag", totals.lag},
+          {"lag", lag_json(totals.lag.total())},
+          {"partitions_unknown", totals.lag.unknown_partitions},
           {"partitions_unavailable", totals.partitions_unavailable},
           {"partitions_uncommitted", totals.partitions_uncommitted}};
 }
@@ -122,29 +122,16 @@ boost::asio::awaitable<json::object> summarize_share_group(const ReportSources& 
     if (each.error != protocol::ErrorCode::kNone || (each.start_offset >= 0 && each.end_offset < 0))
       ++totals.partitions_unavailable;
     if (each.error == protocol::ErrorCode::kNone && each.start_offset < 0) ++totals.partitions_uncommitted;
-    if (each.lag < 0) continue;
-    totals.lag += each.lag;
+    totals.lag.add(each.shown_lag);
+    if (each.start_offset < 0 || each.end_offset < 0) continue;
     if (scope.offsets != nullptr && scope.offsets->selects_next())
       scope.offsets->items.push_back(json::object{{"topic", each.topic},
                                                   {"partition", each.partition},
                                                   {"committed_offset", each.start_offset},
                                                   {"high_watermark", each.end_offset},
-                                                  {"lag", each.lag}});
+                                                  {"lag", lag_json(each.shown_lag)}});
   }
   co_return group_json(summary.group_id, summary, totals);
-}
-
-/// The topics that the members of a classic, consumer or streams group subscribe to, as far as they are known.
-SubscribedTopics subscriptions_of(GroupMachine& machine, const std::string& name) {
-  if (const Group* const classic = machine.groups().find_as<Group>(name))
-    return classic->subscribed_topics().value_or(SubscribedTopics());
-  if (const ConsumerGroup* const consumer = machine.find_consumer_group(name)) return consumer->subscribed_topics();
-  SubscribedTopics topics;
-  if (const StreamsGroup* const streams = machine.groups().find_as<StreamsGroup>(name)) {
-    for (const std::string_view topic : streams->stored().topology.topics())
-      if (streams->is_subscribed(topic)) topics.emplace(topic);
-  }
-  return topics;
 }
 
 /// The group is looked up again for each topic, because it may be deleted during a yield.
@@ -154,24 +141,15 @@ boost::asio::awaitable<json::object> summarize_group(const ReportSources& source
   if (const ShareGroup* const share = machine.groups().find_as<ShareGroup>(name))
     co_return co_await summarize_share_group(sources, *share, scope);
   GroupTotals totals;
-  SubscribedTopics without_offsets = subscriptions_of(machine, name);
-  std::string topic;
-  while (true) {
-    const DurableGroups::DurableGroup* const group = machine.durable().find(name);
-    if (group == nullptr) break;
-    const auto next = group->offsets.upper_bound(topic);
-    if (next == group->offsets.end()) break;
-    topic = next->first;
-    without_offsets.erase(topic);
-    if (!scope.covers(sources, topic)) continue;
-    add_topic_lag(sources, watermarks, topic, next->second, scope.offsets, totals);
-    if (pacer.due(next->second.size())) co_await pacer.yield();
-  }
   const auto image = sources.node.metadata.image();
-  for (const std::string& subscribed : without_offsets) {
-    const TopicImage* const stored = image->find_stored(subscribed);
-    if (stored != nullptr && scope.covers(sources, subscribed))
-      totals.partitions_uncommitted += stored->partition_count;
+  const SubscribedTopics topics = consumed_topics_of(machine, name);
+  for (const std::string& topic : topics) {
+    const TopicImage* const stored = image->find_stored(topic);
+    if (stored == nullptr || !scope.covers(sources, topic)) continue;
+    const DurableGroups::Partitions& offsets = committed_offsets_of(machine, name, topic);
+    if (!offsets.empty()) ++totals.topics;
+    add_topic_lag(watermarks, topic, *stored, offsets, scope.offsets, totals);
+    if (pacer.due(static_cast<std::size_t>(stored->partition_count))) co_await pacer.yield();
   }
   co_return group_json(name, machine.groups().summarize(name), totals);
 }

@@ -2,7 +2,7 @@
 
 #include <set>
 
-#include "broker/api/high_watermarks.h"
+#include "broker/api/consumer_lag.h"
 #include "broker/share/state/share_coordinator.h"
 
 namespace braid::broker {
@@ -45,6 +45,7 @@ boost::asio::awaitable<void> load_share_progress(const Node& node, std::string_v
     progress.leader_epoch = calls[i].state.leader_epoch;
     progress.end_offset = watermarks.find(source, progress.partition).value_or(-1);
     progress.lag = calls[i].state.lag(progress.end_offset);
+    progress.shown_lag = share_lag(watermarks, source, progress.partition, calls[i].state);
   }
 }
 

@@ -22,6 +22,7 @@ struct ShareProgress {
   std::int64_t end_offset = -1;
   std::int64_t lag = -1;
   protocol::ErrorCode error = protocol::ErrorCode::kNone;
+  std::optional<std::int64_t> shown_lag = {};  // by share_lag(); `lag` follows Kafka's protocol instead
 };
 
 /// One entry for each initialized partition of the group, to be filled in by load_share_progress().

@@ -3,90 +3,201 @@
 #include <fmt/core.h>
 
 #include <cstddef>
-#include <map>
-#include <set>
-#include <string>
 #include <utility>
 
 #include "broker/client/share_groups.h"
-#include "protocol/base/printable.h"
 
 namespace braid::broker {
 namespace {
 
-using TotalLag = std::optional<std::uint64_t>;
+/// Offline partitions have no offsets.
+struct TopicBounds {
+  std::int32_t partition_count = 0;
+  client::PartitionOffsets ends;
+  client::PartitionOffsets starts;  // empty until a group lacks an offset
+  bool has_starts = false;
+};
 
-Outcome<TotalLag> load_share_group_lag(ClientSession& session, const std::string& group,
-                                       const client::Deadline& deadline) {
-  TRY(const client::ShareOffsets offsets, client::share_offsets(session.cluster, group, deadline));
-  TotalLag total;
-  for (const auto& [topic, lags] : offsets.lags)
-    for (const auto& [index, lag] : lags) total = total.value_or(0) + static_cast<std::uint64_t>(lag);
-  return total;
-}
+/// The first and last offsets of topics, requested once each. Load a group's offsets before it is measured, so that a
+/// running consumer cannot seem to be ahead of the ends.
+class LagMeter {
+ public:
+  explicit LagMeter(ClientSession& session) : session_(session), deadline_(session.deadline()) {}
 
-/// Leaves out offline partitions, and topics that are deleted or hidden from this user.
-client::GroupOffsets load_committed_partitions_ends(ClientSession& session,
-                                                    const std::vector<client::GroupCommits>& groups) {
-  std::map<std::string, std::set<std::int32_t>> wanted;
-  for (const client::GroupCommits& commits : groups) {
-    if (commits.has_error()) continue;
-    for (const client::GroupCommit& each : *commits) wanted[each.topic].insert(each.partition);
-  }
-  client::GroupOffsets ends;
-  const client::Deadline deadline = session.deadline();
-  for (const auto& [topic, indexes] : wanted) {
-    const std::vector<std::int32_t> partitions(indexes.begin(), indexes.end());
-    auto found = client::list_offsets(session.cluster, topic, partitions, {.skip_offline = true}, deadline);
-    if (found.has_error()) {
-      session.note("warning: " + found.error().message);
-      continue;
+  void measure(GroupProgress& group) {
+    for (auto& [topic, partitions] : group.topics) {
+      const Outcome<TopicBounds>& bounds = bounds_of(topic);
+      if (bounds.has_error() && bounds.error().code == protocol::ErrorCode::kUnknownTopicOrPartition) continue;
+      const std::int32_t count = bounds.has_value() ? bounds->partition_count : 0;
+      for (auto& [index, partition] : partitions) measure_partition(group, topic, index, partition);
+      for (std::int32_t index = 0; index < count; ++index) {
+        PartitionProgress unlisted;
+        if (!partitions.contains(index)) measure_partition(group, topic, index, unlisted);
+      }
     }
-    if (found->size() < partitions.size())
-      session.note(fmt::format("warning: the lag leaves out the offline partitions of {}", protocol::printable(topic)));
-    ends[topic] = *std::move(found);
   }
-  return ends;
+
+  /// The first failure, other than that of a topic that is deleted or hidden from this user.
+  const Outcome<>& outcome() const { return outcome_; }
+
+ private:
+  Outcome<client::PartitionOffsets> list(const std::string& topic, std::int32_t count, std::int64_t timestamp) {
+    std::vector<std::int32_t> all;
+    all.reserve(static_cast<std::size_t>(count));
+    for (std::int32_t index = 0; index < count; ++index) all.push_back(index);
+    return client::list_offsets(session_.cluster, topic, all, {.timestamp = timestamp, .skip_offline = true},
+                                deadline_);
+  }
+
+  Outcome<TopicBounds> load_bounds(const std::string& name) {
+    TRY(const client::TopicMetadata topic, session_.cluster.retry(deadline_, [&] {
+      return session_.cluster.topic(name, client::IfMissing::kFail, deadline_);
+    }));
+    TopicBounds bounds;
+    bounds.partition_count = topic.partition_count();
+    TRY(bounds.ends, list(name, bounds.partition_count, client::kLatest));
+    return bounds;
+  }
+
+  Outcome<TopicBounds>& bounds_of(const std::string& topic) {
+    if (const auto found = topics_.find(topic); found != topics_.end()) return found->second;
+    Outcome<TopicBounds>& bounds = topics_.emplace(topic, load_bounds(topic)).first->second;
+    if (bounds.has_error()) record_failure(bounds.error());
+    return bounds;
+  }
+
+  void record_failure(const Failure& failure) {
+    using enum protocol::ErrorCode;
+    if (failure.code == kUnknownTopicOrPartition || failure.code == kTopicAuthorizationFailed ||
+        failure.code == kInvalidTopicException) {
+      session_.note("warning: " + failure.message);
+    } else if (outcome_.has_value()) {
+      outcome_ = failure;
+    }
+  }
+
+  /// The partition must have an end.
+  bool is_empty(const std::string& topic, std::int32_t index) {
+    TopicBounds& bounds = *bounds_of(topic);
+    if (bounds.ends.at(index) == 0) return true;
+    if (!std::exchange(bounds.has_starts, true)) {
+      auto starts = list(topic, bounds.partition_count, client::kEarliest);
+      if (starts.has_value()) {
+        bounds.starts = *std::move(starts);
+      } else {
+        record_failure(starts.error());
+      }
+    }
+    return bounds.starts.contains(index) && bounds.starts.at(index) >= bounds.ends.at(index);
+  }
+
+  void measure_partition(GroupProgress& group, const std::string& topic, std::int32_t index,
+                         PartitionProgress& partition) {
+    const Outcome<TopicBounds>& bounds = bounds_of(topic);
+    if (bounds.has_value() && bounds->ends.contains(index)) partition.end = bounds->ends.at(index);
+    std::string cause;
+    if (!partition.end) {
+      cause = fmt::format("{}-{} is unavailable", topic, index);
+    } else if (partition.is_beyond_end()) {
+      cause = fmt::format("the offset {} in {}-{} is beyond the end of the log at {}", *partition.committed, topic,
+                          index, *partition.end);
+    } else if (!partition.committed && !is_empty(topic, index)) {
+      cause = fmt::format("{}-{} has records, but no committed offset", topic, index);
+    } else if (partition.committed && !partition.lag) {
+      partition.lag = *partition.end - *partition.committed;
+    }
+    if (!cause.empty()) partition.lag.reset();
+    group.lag.add(cause.empty() ? std::optional(partition.lag.value_or(0)) : std::nullopt);
+    if (group.first_unknown.empty()) group.first_unknown = std::move(cause);
+  }
+
+  ClientSession& session_;
+  const client::Deadline deadline_;
+  std::map<std::string, Outcome<TopicBounds>> topics_;
+  Outcome<> outcome_;
+};
+
+void add_group_offsets(const client::GroupOffsets& offsets, GroupProgress& group) {
+  for (const auto& [topic, of_topic] : offsets)
+    for (const auto& [index, offset] : of_topic) group.topics[topic][index].committed = offset;
 }
 
-Outcome<TotalLag> sum_group_lag(const client::GroupCommits& commits, const client::GroupOffsets& ends) {
-  if (commits.has_error()) return commits.error();
-  TotalLag total;
-  for (const client::GroupCommit& each : *commits) {
-    const auto topic = ends.find(each.topic);
-    if (each.offset < 0 || topic == ends.end() || !topic->second.contains(each.partition)) continue;
-    const std::int64_t lag = topic->second.at(each.partition) - each.offset;
-    if (lag < 0)
-      return Failure{
-          fmt::format("its offset in {}-{} is beyond the end", protocol::printable(each.topic), each.partition)};
-    total = total.value_or(0) + static_cast<std::uint64_t>(lag);
+/// The broker computes the lag of a share group, whose records above the start offset may be complete.
+Outcome<> add_share_offsets(ClientSession& session, const std::string& name, const client::Deadline& deadline,
+                            GroupProgress& group) {
+  TRY(const client::ShareOffsets offsets, client::share_offsets(session.cluster, name, deadline));
+  add_group_offsets(offsets.starts, group);
+  for (const auto& [topic, lags] : offsets.lags)
+    for (const auto& [index, lag] : lags) group.topics[topic][index].lag = lag;
+  return {};
+}
+
+/// The offsets of a listed group, and the topics that its members read. `commits` is null for a share group.
+Outcome<GroupProgress> load_listed_group(ClientSession& session, const client::GroupSummary& summary,
+                                         const client::GroupCommits* commits, const client::Deadline& deadline) {
+  GroupProgress group;
+  if (commits == nullptr) {
+    TRY_DO(add_share_offsets(session, summary.id, deadline, group));
+  } else if (commits->has_error()) {
+    return commits->error();
+  } else {
+    for (const client::GroupCommit& each : **commits)
+      if (each.offset >= 0) group.topics[each.topic][each.partition].committed = each.offset;
   }
-  return total;
+  if (summary.state == "Empty") return group;
+  TRY(const auto description, client::describe_group(session.cluster, summary.id, deadline));
+  if (!description) return group;
+  for (const client::GroupMember& member : description->members)
+    for (const auto& [topic, assigned] : member.assignment)
+      for (const std::int32_t index : assigned) group.topics[topic].try_emplace(index);
+  return group;
 }
 
 }  // namespace
 
-std::vector<std::optional<std::uint64_t>> load_group_lags(ClientSession& session,
-                                                          const std::vector<client::GroupSummary>& groups) {
+Outcome<GroupProgress> load_group_progress(ClientSession& session, const client::GroupDescription& description) {
+  const std::string& name = description.summary.id;
+  GroupProgress group;
+  if (description.summary.type == "share") {
+    TRY_DO(add_share_offsets(session, name, session.deadline(), group));
+  } else {
+    TRY(const client::GroupOffsets offsets, client::committed_offsets(session.cluster, name, session.deadline()));
+    add_group_offsets(offsets, group);
+  }
+  for (const client::GroupMember& member : description.members)
+    for (const auto& [topic, assigned] : member.assignment)
+      for (const std::int32_t index : assigned) group.topics[topic][index].owner = &member;
+  LagMeter meter(session);
+  meter.measure(group);
+  if (meter.outcome().has_error()) return meter.outcome().error();
+  return group;
+}
+
+std::vector<LagSum> load_group_lags(ClientSession& session, const std::vector<client::GroupSummary>& groups) {
   std::vector<client::GroupToFetch> committing;
   for (const client::GroupSummary& group : groups)
     if (group.type != "share") committing.push_back({group.id});
-  // The ends are read after the offsets, so that a running consumer cannot seem to be ahead of them.
   const auto commits = client::fetch_group_commits(session.cluster, committing, false, session.deadline());
-  const client::GroupOffsets ends = load_committed_partitions_ends(session, commits);
 
-  std::vector<TotalLag> lags;
-  lags.reserve(groups.size());
+  std::vector<Outcome<GroupProgress>> loaded;
+  loaded.reserve(groups.size());
   const client::Deadline deadline = session.deadline();
   std::size_t next = 0;
-  for (const client::GroupSummary& group : groups) {
-    const Outcome<TotalLag> lag = group.type == "share" ? load_share_group_lag(session, group.id, deadline)
-                                                        : sum_group_lag(commits[next++], ends);
-    if (lag.has_error())
-      session.note(fmt::format("warning: the lag of group {} is unknown: {}", protocol::printable(group.id),
-                               lag.error().message));
-    lags.push_back(lag.has_value() ? *lag : std::nullopt);
+  for (const client::GroupSummary& group : groups)
+    loaded.push_back(load_listed_group(session, group, group.type == "share" ? nullptr : &commits[next++], deadline));
+
+  LagMeter meter(session);
+  std::vector<LagSum> lags(groups.size());
+  for (std::size_t i = 0; i < groups.size(); ++i) {
+    if (loaded[i].has_value()) {
+      meter.measure(*loaded[i]);
+      lags[i] = loaded[i]->lag;
+    } else {
+      session.note(fmt::format("warning: the lag of group {} is unknown: {}", groups[i].id, loaded[i].error().message));
+      lags[i].add(std::nullopt);
+    }
   }
+  if (meter.outcome().has_error()) session.note("warning: " + meter.outcome().error().message);
   return lags;
 }
 
