@@ -5,6 +5,7 @@
 
 #include "broker/api/group_report_api.h"
 #include "broker/api/handlers.h"
+#include "broker/api/seek_record_api.h"
 #include "broker/coordinator/transactions/transaction_check.h"
 #include "broker/mirror/status/mirror_report.h"
 #include "broker/schedule/schedule_call.h"
@@ -175,6 +176,7 @@ std::span<const ServedApi> private_apis() {
                                                .name = "DescribeSchedule"};
   static const protocol::Api kScheduleCalls{.key = static_cast<ApiKey>(kScheduleCallsApiKey), .name = "ScheduleCalls"};
   static const protocol::Api kListWaiting{.key = static_cast<ApiKey>(kListWaitingApiKey), .name = "ListWaiting"};
+  static const protocol::Api kSeekRecord{.key = static_cast<ApiKey>(kSeekRecordApiKey), .name = "SeekRecord"};
   static const protocol::Api kRemote{.key = static_cast<ApiKey>(kRemoteApiKey), .name = "Remote"};
   static const std::array kServed = {ServedApi{.api = &kMirror,
                                                .access = needs(AclOperation::kDescribe, ResourceType::kCluster),
@@ -203,6 +205,10 @@ std::span<const ServedApi> private_apis() {
                                      ServedApi{.api = &kListWaiting,
                                                .access = needs(AclOperation::kRead, ResourceType::kTopic),
                                                .handler = answer_list_waiting,
+                                               .audit = kNotAdministrative},
+                                     ServedApi{.api = &kSeekRecord,
+                                               .access = needs(AclOperation::kRead, ResourceType::kTopic),
+                                               .handler = answer_seek_record,
                                                .audit = kNotAdministrative}};
   return kServed;
 }

@@ -8,11 +8,12 @@ namespace braid::client {
 
 using protocol::ErrorCode;
 
-Outcome<> Consumer::poll(const Deadline& deadline) {
+Outcome<> Consumer::poll(const Deadline& deadline, std::int32_t wait_ms_max) {
   return cluster_.retry(deadline, [&]() -> Outcome<> {
     TRY_DO(refresh_topic(deadline));
     const PartitionOffsets before = options_.positions;
-    Outcome<> fetched = fetch_round(deadline);
+    if (options_.seek) seek();
+    Outcome<> fetched = fetch_round(wait_ms_max, deadline);
     idle_ = options_.positions == before;
     if (fetched.has_error()) refresh_at_ = 0;
     if (fetched.has_error() && (idle_ || !fetched.error().retriable)) return fetched;
@@ -49,14 +50,24 @@ Outcome<> Consumer::refresh_topic(const Deadline& deadline) {
   return {};
 }
 
-Outcome<> Consumer::fetch_round(const Deadline& deadline) {
+void Consumer::seek() {
+  for (const auto& [leader, led] : topic_.by_leader(unfinished_partitions())) {
+    if (leader == kNoLeader) continue;
+    for (const std::int32_t partition : led) {
+      std::int64_t& position = options_.positions[partition];
+      position = std::clamp(options_.seek(leader, partition, position), position, end_of(partition));
+    }
+  }
+}
+
+Outcome<> Consumer::fetch_round(std::int32_t wait_ms_max, const Deadline& deadline) {
   std::vector<std::int32_t> partitions = unfinished_partitions();
   if (partitions.empty()) return {};
   // A response is filled in the order of the request, so each partition must come first at times.
   std::ranges::rotate(partitions, partitions.begin() + static_cast<std::ptrdiff_t>(rounds_++ % partitions.size()));
   const auto leaders = topic_.by_leader(partitions);
   // The leaders are asked in turn, so one that has nothing must not hold up the backlog of another.
-  const double idle_ms = std::min<double>(kFetchWaitMs, deadline.seconds_left() * 1000 / 2);
+  const double idle_ms = std::min<double>(wait_ms_max, deadline.seconds_left() * 1000 / 2);
   const auto wait_ms = idle_ ? static_cast<std::int32_t>(idle_ms / static_cast<double>(leaders.size())) : 0;
   Outcome<> round;
   for (const auto& [id, led] : leaders) {
@@ -105,7 +116,8 @@ Outcome<> Consumer::take_partition(const FetchedPartition& fetched) {
   std::optional<std::int64_t> first_late_offset;
   const auto take = [&](const protocol::Record& record) {
     if (options_.ends && record.timestamp > options_.timestamp_max) first_late_offset = record.offset;
-    return !first_late_offset && handlers_.record(partition, record);
+    if (first_late_offset) return false;
+    return (options_.filter && !options_.filter(record)) || handlers_.record(partition, record);
   };
   const Outcome<bool> goes_on = records_.read(fetched, options_.positions[partition], end_of(partition), take);
   if (goes_on.has_error()) return Failure{fmt::format("{}-{}: {}", options_.topic, partition, goes_on.error().message)};

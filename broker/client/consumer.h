@@ -20,6 +20,10 @@ struct ConsumerOptions {
   std::optional<PartitionOffsets> ends = {};  // where to stop; none: never
   bool reads_new_partitions = false;
   std::int64_t timestamp_max = INT64_MAX;  // a partition ends before its first later record; this needs `ends`
+  /// If set, only the records that it accepts reach the handler.
+  std::function<bool(const protocol::Record&)> filter = {};
+  /// If set, it is called before each fetch, and returns a position before which the filter would accept nothing.
+  std::function<std::int64_t(std::int32_t leader, std::int32_t partition, std::int64_t position)> seek = {};
 };
 
 /// Reads partitions of one topic or view from their leaders, without joining a group.
@@ -37,7 +41,8 @@ class Consumer {
       : cluster_(cluster), options_(std::move(options)), handlers_(std::move(handlers)) {}
 
   /// Fetches once from each leader. If nothing can be read because of an error, it retries until the deadline.
-  Outcome<> poll(const Deadline& deadline);
+  /// After a round without records, the next one waits up to `wait_ms_max` for some.
+  Outcome<> poll(const Deadline& deadline, std::int32_t wait_ms_max = kFetchWaitMs);
   /// Whether all ends are reached or the record handler has asked to stop.
   bool finished() const { return stopped_ || (options_.ends && unfinished_partitions().empty()); }
   /// The next offset of each partition.
@@ -47,7 +52,8 @@ class Consumer {
   std::int64_t end_of(std::int32_t partition) const;
   std::vector<std::int32_t> unfinished_partitions() const;
   Outcome<> refresh_topic(const Deadline& deadline);
-  Outcome<> fetch_round(const Deadline& deadline);
+  void seek();
+  Outcome<> fetch_round(std::int32_t wait_ms_max, const Deadline& deadline);
   Outcome<> fetch_from(std::int32_t leader_id, const std::vector<std::int32_t>& partitions, std::int32_t wait_ms,
                        const Deadline& deadline);
   Outcome<> take_partition(const FetchedPartition& fetched);

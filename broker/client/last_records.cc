@@ -82,7 +82,9 @@ class LastRecordSearch {
       return true;
     };
     const auto ignore_deleted = [](std::int32_t /*partition*/, std::int64_t /*begin*/, std::int64_t /*end*/) {};
-    Consumer consumer(cluster_, {options_.topic, options_.read_committed, begins, ends, false, options_.timestamp_max},
+    Consumer consumer(cluster_,
+                      {options_.topic, options_.read_committed, begins, ends, false, options_.timestamp_max,
+                       options_.filter, options_.seek},
                       {keep, ignore_deleted});
     while (!consumer.finished()) {
       TRY_DO(consumer.poll(Deadline(timeout_seconds_)));

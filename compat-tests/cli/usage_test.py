@@ -26,6 +26,16 @@ class Help(CliCase):
                 self.assertEqual(subcommands(done.stderr.decode()), subcommands(self.braid(f"help {parent}")))
         self.assert_fails("topic craete t", r"unknown subcommand craete; did you mean create\?", code=2)
 
+    def test_a_guessed_command_gets_a_hint(self):
+        for guess, meant in (("consume t", "topic consume"), ("produce t", "topic produce"), ("topic ls", "topic list"), ("group rm g", "group delete"),
+                             ("topic --list", "topic list"), ("topics", "topic"), ("kafka-consumer-groups.sh", "group"), ("topic tail t", "topic consume"),
+                             ("group seek g", "group reset-offsets"), ("cluster info", "cluster describe"), ("user show", "user list"),
+                             ("topic lag", "group list"), ("group consume", "topic consume"), ("start", "serve"), ("help topic ls", "topic list")):
+            with self.subTest(guess):
+                self.assert_fails(guess, rf"; did you mean `braid {meant}`\?\n", code=2)
+        self.assert_fails("ls", "`braid topic list` or `braid group list`", code=2)
+        self.assert_fails("topic frobnicate", "unknown subcommand frobnicate\n", code=2)
+
     def test_help_is_the_same_as_the_option(self):
         for command in ("", "topic", "topic create", "group reset-offsets", "inspect find"):
             self.assertEqual(self.braid(f"help {command}"), self.braid(f"{command} --help"))
@@ -58,6 +68,10 @@ class BadUsage(CliCase):
                                  ("topic alter t", "one of --partitions, --config, --delete-config"), ("topic produce t -k a -K :", "excludes"),
                                  ("topic produce t --compression brotli", "zstd"), ("topic consume t --offset soon", "whole number"),
                                  ("topic consume t --since yesterday", "malformed time"), ("topic consume t --fields size", "partition,offset"),
+                                 ("topic consume t --format-string %z", "%z is no directive"), ("topic consume t -f %k%", "% is no directive"),
+                                 ("topic consume t --format %d{go}", "no modifier"), ("topic consume t -f %k --fields key", "excludes"),
+                                 ("topic consume t --time-format local", "ms or iso"), ("topic consume t --tag ,", "empty"),
+                                 ("topic consume", "TOPIC is required"), ("topic list --regex (", "invalid regular expression"),
                                  ("topic --internal list", "must follow `braid topic list`"),
                                  ("topic list --timeout nan", "above 0"), ("topic list -b localhost:x", "HOST:PORT"),
                                  ("topic list --command-config /no/such/file", "cannot open"), ("group reset-offsets g --to-latest", "--all-topics"),
@@ -68,7 +82,7 @@ class BadUsage(CliCase):
 
     def test_the_message_is_in_the_users_terms(self):
         self.bootstrap = f"127.0.0.1:{reserve_port()}"
-        for command, message in (("topic list one two three", "braid topic list: these arguments were not expected: one two three\n"),
+        for command, message in (("group list one two three", "braid group list: these arguments were not expected: one two three\n"),
                                  ("topic alter t --partitons 3", r"not expected: --partitons; did you mean --partitions\?"),
                                  ("topic list -o json -o text", "--format is given more than once"),
                                  ("group reset-offsets g --to-latest", "give exactly one of --topic, --all-topics"),

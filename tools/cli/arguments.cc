@@ -33,6 +33,24 @@ bool names_an_argument(const CLI::App& command, const std::string& name) {
   return (name == "--group" || name == "-g") && find_visible_option(command, "GROUP") != nullptr;
 }
 
+/// A format string follows `-f` in kcat, and `--format` in rpk. No topic and no output format has a percent sign.
+void rename_format_options(const CLI::App& command, std::vector<std::string>& words) {
+  const std::string own = "--format-string";
+  if (find_visible_option(command, own) == nullptr) return;
+  for (std::size_t i = 0; i < words.size() && words[i] != "--"; ++i) {
+    const std::string name = option_name_in(words[i]);
+    const CLI::Option* const option = find_visible_option(command, name);
+    const bool is_alone = words[i] == name && i + 1 < words.size();
+    if ((name == "-f" || name == "--format") && is_alone && words[i + 1].find('%') != std::string::npos) {
+      words[i++] = own;
+    } else if (name == "--format" && words[i].find('%') != std::string::npos) {
+      words[i].replace(0, name.size(), own);
+    } else if (is_alone && option != nullptr && option->get_items_expected_min() > 0) {
+      ++i;  // its value
+    }
+  }
+}
+
 void append_subcommand_words(const CLI::App& command, std::span<const std::string> words,
                              std::vector<std::string>& result) {
   bool is_value = false;
@@ -75,6 +93,7 @@ std::vector<std::string> normalize_arguments(const CLI::App& app, const std::vec
   if (!subcommands_of(*command).empty()) return result;
   result.insert(result.end(), moved.begin(), moved.end());
   append_subcommand_words(*command, std::span(words).subspan(next), result);
+  rename_format_options(*command, result);
   return result;
 }
 

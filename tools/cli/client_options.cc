@@ -8,12 +8,10 @@
 #include <memory>
 #include <utility>
 
-#include "broker/client/last_records.h"
 #include "broker/config/excerpt.h"
 #include "broker/config/time_text.h"
 #include "broker/config/value.h"
 #include "broker/mirror/status/finding.h"
-#include "tools/cli/client/consume.h"
 #include "tools/cli/client/group_commands.h"
 #include "tools/cli/client/mirror_check.h"
 #include "tools/cli/client/mirror_commands.h"
@@ -23,6 +21,7 @@
 #include "tools/cli/client/topic_commands.h"
 #include "tools/cli/client/units.h"
 #include "tools/cli/client_subcommands.h"
+#include "tools/cli/consume_options.h"
 #include "tools/cli/waiting_options.h"
 
 namespace braid::broker {
@@ -76,6 +75,8 @@ void describe_topic_create(CLI::App& command, CreateTopicOptions& options) {
 }
 
 void describe_topic_list(CLI::App& command, ListTopicsOptions& options) {
+  add_words(command, "PATTERN", "list only the topics that match one, such as 'order*'", take_string(options.patterns));
+  command.add_flag("-r,--regex", options.is_regex, "the patterns are regular expressions, such as 'order.*'");
   command.add_flag("--internal", options.internal, "include internal topics such as __consumer_offsets");
 }
 
@@ -168,84 +169,6 @@ void describe_topic_produce(CLI::App& command, ProduceOptions& options) {
       "Examples:\n"
       "  echo 'order-1:book' | braid topic produce orders --key-separator : --header status=paid\n"
       "  braid topic consume orders --format json | braid topic produce copy --json");
-}
-
-void add_consume_range_options(CLI::App& command, ConsumeOptions& options) {
-  auto* const follow =
-      command.add_flag("-f,--follow", options.follow, "wait for new records instead of stopping at the end");
-  auto* const offset =
-      add_parsed(command, "--offset", "OFFSET", "where to start: earliest (default), latest or a number",
-                 [&options](const std::string& text) -> std::string {
-                   if (text == "latest") options.timestamp = client::kLatest;
-                   if (text == "latest" || text == "earliest") return {};
-                   if (parse_integer(text).value_or(0) < 0)
-                     return "it cannot be negative; --last N prints the last records";
-                   return take_integer<std::int64_t>(options.offset, 0)(text);
-                 });
-  const auto take_bound = [&options](const TakeText& take) -> TakeText {
-    return [&options, take](const std::string& text) -> std::string {
-      if (std::string problem = take(text); !problem.empty()) return problem;
-      if (!options.until || options.timestamp <= *options.until) return {};
-      return fmt::format("--since {} is later than --until {}", format_time_ms(options.timestamp),
-                         format_time_ms(*options.until));
-    };
-  };
-  auto* const since =
-      add_parsed(command, "--since", "TIME", "start at this time: ISO 8601, an age such as 1h, or milliseconds",
-                 take_bound(take_time(options.timestamp)));
-  since->excludes(offset);
-  add_parsed(command, "--until", "TIME", "stop each partition before its first record after this time",
-             take_bound(take_time(options.until)))
-      ->excludes(follow);
-  auto* const beginning = command.add_flag("--from-beginning")->description("the same as --offset earliest");
-  beginning->excludes(offset, since);
-  auto* const group =
-      add_parsed(command, "-g,--group", "GROUP", "resume from the offsets of an inactive group, and commit new ones",
-                 take_string(options.group));
-  add_parsed(command, "--last", "N", "start at the newest N records of all partitions together",
-             [&options](const std::string& text) -> std::string {
-               options.last = parse_integer(text).value_or(0);
-               if (*options.last >= 1 && *options.last <= client::kLastRecordsMax) return {};
-               return fmt::format("{} is not a whole number from 1 to {}", excerpt(text), client::kLastRecordsMax);
-             })
-      ->excludes(offset, beginning, group);
-  command.add_flag("--join", options.joins_group, "join the group, and share the partitions with its other members")
-      ->needs(group, follow)
-      ->excludes("--partition");
-  command
-      .add_flag("--wait-for-topic", options.waits_for_topic, "wait for a missing topic, which the broker may create")
-      ->needs(follow);
-  add_parsed(command, "--idle-timeout-ms", "N", "stop after this long without a record",
-             take_integer<std::int64_t>(options.idle_timeout_ms, 0))
-      ->needs(follow);
-}
-
-void describe_topic_consume(CLI::App& command, ConsumeOptions& options) {
-  add_name(command, "topic", options.topic);
-  add_parsed(command, "-n,--max-messages", "N", "stop after N records",
-             take_integer<std::int64_t>(options.records_max, 1));
-  add_parsed(command, "-p,--partition", "N", "read only this partition",
-             take_integer<std::int32_t>(options.partition, 0));
-  add_consume_range_options(command, options);
-  add_parsed(command, "--isolation-level", "{read_committed,read_uncommitted}", "default: read_committed",
-             [&options](const std::string& text) -> std::string {
-               options.read_committed = text == "read_committed";
-               if (options.read_committed || text == "read_uncommitted") return {};
-               return "expected read_committed or read_uncommitted";
-             });
-  add_parsed(command, "--fields", "LIST", "any of partition,offset,timestamp,key,headers,value; default: value",
-             [&options](const std::string& text) -> std::string {
-               options.fields = parse_record_fields(text);
-               return options.fields.empty() ? "expected some of partition,offset,timestamp,key,headers,value" : "";
-             });
-  add_parsed(command, "--separator", "TEXT", "what separates the fields; default: a tab",
-             take_string(options.separator));
-  command.add_flag("--print-count", options.prints_count, "finally write the number of records to standard error");
-  command.footer(
-      "Examples:\n"
-      "  braid topic consume paid --fields offset,key,value\n"
-      "  braid topic consume orders --since 2h --until 1h --last 10\n"
-      "  braid topic consume orders --offset latest --follow --format json");
 }
 
 void describe_group_list(CLI::App& command, ListGroupsOptions& options) {
@@ -383,7 +306,7 @@ void add_topic_command(CLI::App& app, ClientCommand& chosen) {
   ClientSubcommands commands(topic, chosen);
   commands.add_for_each("create", "create topics or views", describe_topic_create, run_topic_create,
                         [](CreateTopicOptions& options) -> std::string& { return options.topic.name; });
-  commands.add("list", "list the topics", describe_topic_list, run_topic_list);
+  commands.add("list", "list the topics", describe_topic_list, run_topic_list, validate_topic_list);
   commands.add_for_each("describe", "show a topic's configuration, replicas and offsets", describe_topic_describe,
                         run_topic_describe,
                         [](DescribeTopicOptions& options) -> std::string& { return options.topic; });
@@ -391,7 +314,7 @@ void add_topic_command(CLI::App& app, ClientCommand& chosen) {
                         run_topic_alter, [](AlterTopicOptions& options) -> std::string& { return options.topic; });
   commands.add("delete", "delete topics and their records", describe_topic_delete, run_topic_delete);
   commands.add("produce", "write each line of standard input as a record", describe_topic_produce, run_topic_produce);
-  commands.add("consume", "print the records of a topic or a view", describe_topic_consume, run_topic_consume);
+  commands.add("consume", "print the records of topics or views", describe_topic_consume, run_topic_consume);
   add_waiting_commands(commands);
   topic.footer(kClientFooter);
 }

@@ -11,6 +11,7 @@
 #include "broker/config/suggestion.h"
 #include "broker/config/value.h"
 #include "protocol/base/printable.h"
+#include "tools/cli/command_hints.h"
 #include "tools/cli/exit_code.h"
 #include "tools/cli/help_text.h"
 #include "tools/cli/output.h"
@@ -18,26 +19,16 @@
 namespace braid::broker {
 namespace {
 
-/// "braid topic create"; empty for null.
-std::string command_path(const CLI::App* command) {
-  std::string path;
-  for (; command != nullptr; command = command->get_parent())
-    path = fmt::format("{}{}{}", command->get_name(), path.empty() ? "" : " ", path);
-  return path;
-}
-
 /// `given` are the words that stand where a subcommand should.
 void list_subcommands(const CLI::App& command, const std::vector<std::string>& given) {
   const std::string path = command_path(&command);
-  std::vector<std::string_view> names;
   std::string listing;
-  for (const CLI::App* const subcommand : subcommands_of(command)) {
-    names.emplace_back(subcommand->get_name());
+  for (const CLI::App* const subcommand : subcommands_of(command))
     listing += fmt::format("  {:<18}{}\n", subcommand->get_name(), subcommand->get_description());
-  }
   std::string problem = "a subcommand is required";
   if (!given.empty())
-    problem = "unknown subcommand " + protocol::printable(excerpt(given.front())) + did_you_mean(given.front(), names);
+    problem =
+        "unknown subcommand " + protocol::printable(excerpt(given.front())) + subcommand_hint(command, given.front());
   std::cerr << fmt::format(
       "{0}: {1}\n\nUsage: {0} SUBCOMMAND [ARGUMENTS]\n\nSubcommands:\n{2}\nRun `{0} SUBCOMMAND --help` for details.\n",
       path, problem, listing);

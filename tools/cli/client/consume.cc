@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <climits>
 #include <cstdio>
+#include <deque>
 #include <optional>
 #include <set>
 #include <string_view>
@@ -17,6 +18,7 @@
 #include "broker/client/last_records.h"
 #include "broker/config/time_text.h"
 #include "tools/cli/client/group_membership.h"
+#include "tools/cli/exit_code.h"
 
 namespace braid::broker {
 
@@ -28,6 +30,18 @@ constexpr std::size_t kOutputChunkBytes = 64 << 10;
 constexpr double kStalledOutputSeconds = 1;   // how long an interrupted command waits for its reader
 constexpr double kConsumerIdleSeconds = 0.1;  // between two looks for a topic or an assignment
 constexpr double kLeaveGroupSeconds = 5;      // if that fails, the member's session expires
+
+/// One of the command's topics.
+struct ConsumedTopic {
+  std::string name;
+  std::int64_t timestamp = client::kEarliest;  // where it starts, as in ConsumeOptions
+  bool is_awaited = false;                     // it was missing at first
+  bool is_found = false;
+  std::optional<RecordSelection> selection = {};
+  std::optional<client::Consumer> consumer = {};  // none while there are no partitions to read
+  std::set<std::int32_t> started = {};            // the partitions that have reached the start
+  PartitionOffsets committed = {};
+};
 
 struct ConsumePlan {
   client::ConsumerOptions consumer;
@@ -65,7 +79,7 @@ void warn_of_offset_beyond_ends(const ClientSession& session, const ConsumeOptio
   for (const auto& [partition, end] : ends) {
     if (*options.offset <= end || plan.resumed.contains(partition) || ++count > kPartitionsShownMax) continue;
     session.note(fmt::format("warning: offset {} is beyond the end of {}-{}, which is {}{}", *options.offset,
-                             options.topic, partition, end, options.follow ? "; waiting for it" : ""));
+                             plan.consumer.topic, partition, end, options.follow ? "; waiting for it" : ""));
   }
   if (count > kPartitionsShownMax)
     session.note(fmt::format("warning: it is beyond the end of {} more partitions", count - kPartitionsShownMax));
@@ -79,17 +93,29 @@ void note_empty_period(const ClientSession& session, const ConsumeOptions& optio
   if (!period.empty()) session.note("no records" + period);
 }
 
-Outcome<ConsumePlan> plan_consumption(ClientSession& session, const ConsumeOptions& options,
+/// Seeking ends at `limits`. Records that arrive later are fetched as they come, and --until must see its first late
+/// one.
+void apply_selection(RecordSelection& selection, PartitionOffsets limits, client::ConsumerOptions& consumer) {
+  consumer.filter = [&selection](const protocol::Record& record) { return selection.matches(record); };
+  consumer.seek = [&selection, limits = std::move(limits)](std::int32_t leader, std::int32_t partition,
+                                                           std::int64_t position) {
+    const auto limit = limits.find(partition);
+    if (limit == limits.end() || position >= limit->second) return position;
+    return std::min(selection.seek(leader, partition, position), limit->second);
+  };
+}
+
+Outcome<ConsumePlan> plan_consumption(ClientSession& session, const ConsumeOptions& options, ConsumedTopic& topic,
                                       const std::vector<std::int32_t>& partitions) {
   const auto list = [&](std::int64_t timestamp) {
-    return client::list_offsets(session.cluster, options.topic, partitions, {timestamp, options.read_committed},
+    return client::list_offsets(session.cluster, topic.name, partitions, {timestamp, options.read_committed},
                                 session.deadline());
   };
   ConsumePlan plan;
-  plan.consumer.topic = options.topic;
+  plan.consumer.topic = topic.name;
   plan.consumer.read_committed = options.read_committed;
   plan.consumer.reads_new_partitions = options.follow && !options.partition && !options.joins_group;
-  TRY(plan.consumer.positions, list(options.timestamp));
+  TRY(plan.consumer.positions, list(topic.timestamp));
   TRY(PartitionOffsets ends, list(client::kLatest));
   if (options.offset) {
     // A partition that is shorter than that has nothing to print, but may get records.
@@ -100,6 +126,13 @@ Outcome<ConsumePlan> plan_consumption(ClientSession& session, const ConsumeOptio
   }
   if (options.offset) warn_of_offset_beyond_ends(session, options, plan, ends);
   plan.consumer.timestamp_max = options.until.value_or(INT64_MAX);
+  if (topic.selection) {
+    PartitionOffsets limits = ends;
+    if (plan.consumer.timestamp_max < INT64_MAX) {
+      TRY(limits, list(plan.consumer.timestamp_max + 1));
+    }
+    apply_selection(*topic.selection, std::move(limits), plan.consumer);
+  }
   plan.consumer.ends = std::move(ends);
   if (options.last) {
     TRY(plan.consumer.positions,
@@ -132,20 +165,25 @@ Outcome<> write_interruptibly(std::string_view text) {
 class RecordPrinter {
  public:
   RecordPrinter(const ClientSession& session, const ConsumeOptions& options)
-      : session_(session), options_(options), separator_(options.separator.value_or("\t")) {}
-
-  void resume(std::set<std::int32_t> partitions) { started_ = std::move(partitions); }
+      : session_(session),
+        options_(options),
+        format_(options.format.value_or(format_of_fields(options.fields, options.separator.value_or("\t")))),
+        style_{::isatty(STDOUT_FILENO) == 1, options.has_iso_times} {}
 
   /// Returns whether more records are wanted.
-  bool print(std::int32_t partition, const protocol::Record& record) {
-    if (!started_.contains(partition) && is_before_start(record)) return true;
-    started_.insert(partition);
-    buffer_ += session_.options.json ? record_as_json(options_.topic, partition, record)
-                                     : record_as_text(partition, record, options_.fields, separator_, to_terminal_);
+  bool print(ConsumedTopic& topic, std::int32_t partition, const protocol::Record& record) {
+    if (!topic.started.contains(partition) && is_before_start(record)) return true;
+    topic.started.insert(partition);
+    buffer_ += session_.options.json ? record_as_json(topic.name, partition, record, style_)
+                                     : record_as_text(topic.name, partition, record, format_, style_);
     if (buffer_.size() >= kOutputChunkBytes && flush().has_error()) return false;
-    return ++count_ < options_.records_max && client::interrupt_signal() == 0;
+    ++count_;
+    return wants_more();
   }
 
+  bool wants_more() const {
+    return count_ < options_.records_max && written_.has_value() && client::interrupt_signal() == 0;
+  }
   std::int64_t count() const { return count_; }
 
   /// Once it has failed, it keeps failing.
@@ -165,9 +203,8 @@ class RecordPrinter {
 
   const ClientSession& session_;
   const ConsumeOptions& options_;
-  const std::string separator_;
-  const bool to_terminal_ = ::isatty(STDOUT_FILENO) == 1;
-  std::set<std::int32_t> started_;  // partitions
+  const RecordFormat format_;
+  const RecordStyle style_;
   std::string buffer_;
   std::int64_t count_ = 0;
   Outcome<> written_;
@@ -176,21 +213,19 @@ class RecordPrinter {
 /// One run of the command.
 class Consumption {
  public:
-  Consumption(ClientSession& session, ConsumeOptions options)
-      : session_(session), options_(std::move(options)), printer_(session, options_) {}
+  Consumption(ClientSession& session, const ConsumeOptions& options)
+      : session_(session), options_(options), printer_(session, options) {
+    for (const std::string& name : options.topics) {
+      ConsumedTopic& topic = topics_.emplace_back();
+      topic.name = name;
+      topic.timestamp = options.timestamp;
+    }
+  }
 
   std::int64_t count() const { return printer_.count(); }
 
   Outcome<> run() {
     if (catches_interrupts(options_)) client::catch_interrupts();
-    TRY(const std::optional<client::TopicMetadata> topic, await_topic());
-    if (!topic) return {};
-    if (options_.joins_group) {
-      member_.emplace(session_.cluster, *options_.group, options_.topic);
-    } else {
-      TRY_DO(topic->require_partition(options_.partition.value_or(0)));
-      TRY_DO(assign(options_.partition ? std::vector<std::int32_t>{*options_.partition} : topic->all_partitions()));
-    }
     Outcome<> consumed = consume();
     const Outcome<> left =
         member_ ? member_->leave(client::Deadline(kLeaveGroupSeconds).uninterruptible()) : Outcome<>();
@@ -206,89 +241,131 @@ class Consumption {
   }
   static void pause() { static_cast<void>(client::wait_for_events(-1, 0, kConsumerIdleSeconds)); }
 
-  /// Nothing if the idle timeout or an interruption comes first.
-  Outcome<std::optional<client::TopicMetadata>> await_topic() {
-    for (client::IfMissing if_missing = client::IfMissing::kFail;; if_missing = client::IfMissing::kCreate) {
-      const client::Deadline limit = session_.deadline();
-      std::optional<client::TopicMetadata> topic;
-      TRY_DO(session_.cluster.retry(limit, [&]() -> Outcome<> {
-        auto found = session_.cluster.topic(options_.topic, if_missing, limit);
-        if (found.has_value()) {
-          topic = *std::move(found);
-          return {};
-        }
-        if (options_.waits_for_topic && found.error().code == protocol::ErrorCode::kUnknownTopicOrPartition) return {};
-        return found.error();
-      }));
-      if (topic && (!options_.waits_for_topic || options_.partition.value_or(0) < topic->partition_count()))
-        return topic;
-      const bool is_first_attempt = if_missing == client::IfMissing::kFail;
-      if (!is_first_attempt) pause();
-      if (has_timed_out() || client::interrupt_signal() != 0) return std::optional<client::TopicMetadata>();
-      if (!is_first_attempt) continue;
-      session_.note("waiting for topic " + options_.topic);
-      if (options_.timestamp == client::kLatest) options_.timestamp = client::kEarliest;  // all its records are new
-    }
+  /// Nothing if the command may wait for the topic or its partition, and has to.
+  Outcome<std::optional<client::TopicMetadata>> load_metadata(const ConsumedTopic& topic) {
+    const client::Deadline limit = session_.deadline();
+    return session_.cluster.retry(limit, [&]() -> Outcome<std::optional<client::TopicMetadata>> {
+      auto found = session_.cluster.topic(
+          topic.name, topic.is_awaited ? client::IfMissing::kCreate : client::IfMissing::kFail, limit);
+      const bool is_missing = found.has_value() ? options_.partition.value_or(0) >= found->partition_count()
+                                                : found.error().code == protocol::ErrorCode::kUnknownTopicOrPartition;
+      if (is_missing && options_.waits_for_topic) return std::optional<client::TopicMetadata>();
+      if (found.has_error()) return found.error();
+      return std::optional(*std::move(found));
+    });
   }
 
-  Outcome<> assign(const std::vector<std::int32_t>& partitions) {
-    consumer_.reset();
-    committed_.clear();
+  Outcome<> find(ConsumedTopic& topic) {
+    TRY(const std::optional<client::TopicMetadata> metadata, load_metadata(topic));
+    if (!metadata) {
+      if (!std::exchange(topic.is_awaited, true)) session_.note("waiting for topic " + topic.name);
+      if (topic.timestamp == client::kLatest) topic.timestamp = client::kEarliest;  // all its records are new
+      return {};
+    }
+    topic.is_found = true;
+    if (!options_.conditions.empty()) TRY_DO(topic.selection.emplace(session_, topic.name, options_.conditions).load());
+    if (options_.joins_group) {
+      if (!member_) member_.emplace(session_.cluster, *options_.group, options_.topics);
+      return assign(topic, member_->partitions(topic.name));
+    }
+    TRY_DO(metadata->require_partition(options_.partition.value_or(0)));
+    return assign(topic,
+                  options_.partition ? std::vector<std::int32_t>{*options_.partition} : metadata->all_partitions());
+  }
+
+  Outcome<> assign(ConsumedTopic& topic, const std::vector<std::int32_t>& partitions) {
+    topic.consumer.reset();
+    topic.committed.clear();
     if (partitions.empty()) return {};
-    TRY(ConsumePlan plan, plan_consumption(session_, options_, partitions));
-    printer_.resume(std::move(plan.resumed));
-    client::Consumer::Handlers handlers{
-        [this](std::int32_t partition, const protocol::Record& record) { return printer_.print(partition, record); },
-        [this](std::int32_t partition, std::int64_t begin, std::int64_t end) {
-          session_.note(fmt::format("warning: offsets {} to {} of {}-{} were deleted", begin, end - 1, options_.topic,
-                                    partition));
-        }};
-    consumer_.emplace(session_.cluster, std::move(plan.consumer), std::move(handlers));
+    TRY(ConsumePlan plan, plan_consumption(session_, options_, topic, partitions));
+    topic.started = std::move(plan.resumed);
+    client::Consumer::Handlers handlers{[this, &topic](std::int32_t partition, const protocol::Record& record) {
+                                          return printer_.print(topic, partition, record);
+                                        },
+                                        [this, &topic](std::int32_t partition, std::int64_t begin, std::int64_t end) {
+                                          session_.note(fmt::format("warning: offsets {} to {} of {}-{} were deleted",
+                                                                    begin, end - 1, topic.name, partition));
+                                        }};
+    topic.consumer.emplace(session_.cluster, std::move(plan.consumer), std::move(handlers));
     return {};
   }
 
-  Outcome<> poll() {
-    if (member_) {
-      TRY(const bool has_changed, member_->heartbeat(session_.deadline()));
-      if (has_changed) TRY_DO(assign(member_->partitions()));
-    }
-    if (!consumer_) pause();
-    return !consumer_ || consumer_->finished() ? Outcome<>() : consumer_->poll(session_.deadline());
+  /// Looks for the missing topics, and follows the group's assignment.
+  Outcome<> refresh() {
+    for (ConsumedTopic& topic : topics_)
+      if (!topic.is_found) TRY_DO(find(topic));
+    if (!member_) return {};
+    TRY(const bool has_changed, member_->heartbeat(session_.deadline()));
+    for (ConsumedTopic& topic : topics_)
+      if (has_changed && topic.is_found) TRY_DO(assign(topic, member_->partitions(topic.name)));
+    return {};
   }
 
-  Outcome<> commit() {
-    if (!options_.group || !consumer_ || consumer_->positions() == committed_) return {};
-    committed_ = consumer_->positions();
+  /// With --follow, all topics are read in turn. Otherwise one is read to its end before the next.
+  Outcome<> poll() {
+    std::vector<client::Consumer*> active;
+    for (ConsumedTopic& topic : topics_)
+      if (topic.consumer && !topic.consumer->finished() && (options_.follow || active.empty()))
+        active.push_back(&*topic.consumer);
+    if (active.empty() && options_.follow) pause();
+    // A topic without records must not hold up the backlog of another.
+    const bool may_wait = std::exchange(is_idle_, true);
+    for (client::Consumer* const consumer : active) {
+      if (!printer_.wants_more()) break;
+      const PartitionOffsets before = consumer->positions();
+      const std::int32_t share_ms = std::max(client::kFetchWaitMs / static_cast<std::int32_t>(active.size()), 1);
+      TRY_DO(consumer->poll(session_.deadline(), may_wait && is_idle_ ? share_ms : 0));
+      is_idle_ = is_idle_ && consumer->positions() == before;
+    }
+    return {};
+  }
+
+  Outcome<> commit(ConsumedTopic& topic) {
+    if (!options_.group || !topic.consumer || topic.consumer->positions() == topic.committed) return {};
+    topic.committed = topic.consumer->positions();
     const client::Deadline limit = session_.deadline().uninterruptible();
-    if (member_) return member_->commit(committed_, limit);
-    return client::commit_offsets(session_.cluster, *options_.group, {{options_.topic, committed_}}, limit);
+    if (member_) return member_->commit(topic.name, topic.committed, limit);
+    return client::commit_offsets(session_.cluster, *options_.group, {{topic.name, topic.committed}}, limit);
+  }
+
+  bool is_finished() const {
+    return !printer_.wants_more() || std::ranges::all_of(topics_, [](const ConsumedTopic& topic) {
+      return topic.consumer && topic.consumer->finished();
+    });
   }
 
   Outcome<> consume() {
     while (true) {
       const std::int64_t count = printer_.count();
-      Outcome<> polled = poll();
+      Outcome<> polled = refresh();
+      if (polled.has_error() && client::interrupt_signal() == 0) return polled;
+      if (polled.has_value()) polled = poll();
       TRY_DO(printer_.flush());
-      TRY_DO(commit());
+      for (ConsumedTopic& topic : topics_) TRY_DO(commit(topic));
       if (printer_.count() > count) active_at_ = client::seconds_now();
       if (client::interrupt_signal() != 0) return {};
       if (polled.has_error()) return polled;
-      if ((consumer_ && consumer_->finished()) || (printer_.count() == count && has_timed_out())) return {};
+      if (is_finished() || (printer_.count() == count && has_timed_out())) return {};
     }
   }
 
   ClientSession& session_;
-  ConsumeOptions options_;
+  const ConsumeOptions& options_;
   RecordPrinter printer_;
   std::optional<GroupMembership> member_;
-  std::optional<client::Consumer> consumer_;  // none while a member has no partitions
-  PartitionOffsets committed_;
+  std::deque<ConsumedTopic> topics_;  // their consumers refer to them
+  bool is_idle_ = false;              // the last poll advanced no position
   double active_at_ = client::seconds_now();
 };
 
 }  // namespace
 
 Outcome<> run_topic_consume(ClientSession& session, const ConsumeOptions& options) {
+  if (options.format && session.options.json) {
+    session.note("a format string excludes --format json");
+    session.exit_code = kExitUsage;
+    return {};
+  }
   Consumption consumption(session, options);
   Outcome<> outcome = consumption.run();
   // Scripts search for this line of Kafka's console consumer, so it has no prefix.

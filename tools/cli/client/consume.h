@@ -6,13 +6,15 @@
 #include <vector>
 
 #include "broker/client/offsets.h"
+#include "tools/cli/client/record_selection.h"
 #include "tools/cli/client/record_text.h"
 #include "tools/cli/client/session.h"
 
 namespace braid::broker {
 
 struct ConsumeOptions {
-  std::string topic;
+  std::vector<std::string> topics;
+  RecordConditions conditions;
   std::optional<std::int32_t> partition;
   bool follow = false;
   bool waits_for_topic = false;
@@ -23,13 +25,15 @@ struct ConsumeOptions {
   bool read_committed = true;
   std::vector<RecordField> fields{RecordField::kValue};
   std::optional<std::string> separator;  // the default is a tab
+  std::optional<RecordFormat> format;    // replaces the fields
+  bool has_iso_times = false;
 
   // Where to start: at the offset that `group` has committed, else at `offset`, else at `timestamp`.
   std::optional<std::string> group;
   std::optional<std::int64_t> offset;
   std::int64_t timestamp = client::kEarliest;
 
-  std::optional<std::int64_t> last;   // skips all but this many of the newest records
+  std::optional<std::int64_t> last;   // skips all but this many of each topic's newest records
   std::optional<std::int64_t> until;  // each partition ends before its first later record
 };
 

@@ -13,20 +13,32 @@
 #include <utility>
 
 #include "broker/config/excerpt.h"
+#include "broker/config/time_text.h"
 #include "broker/config/value.h"
 #include "protocol/base/hex.h"
 #include "protocol/base/printable.h"
 #include "protocol/base/utf8.h"
+#include "tools/cli/client/produce.h"
 
 namespace braid::broker {
 namespace {
 
-constexpr std::array<std::string_view, 6> kRecordFieldNames{"partition", "offset",  "timestamp",
-                                                            "key",       "headers", "value"};
+constexpr std::array<std::string_view, 7> kRecordFieldNames{"partition", "offset", "timestamp", "key",
+                                                            "headers",   "value",  "topic"};
 
-std::string_view text_or_null(std::optional<protocol::ByteView> bytes) {
-  return bytes ? protocol::as_text(*bytes) : "null";
-}
+/// The letters of kcat, and those of rpk that kcat does not use.
+constexpr std::array<std::pair<char, RecordField>, 12> kFormatDirectives{{{'t', RecordField::kTopic},
+                                                                          {'p', RecordField::kPartition},
+                                                                          {'o', RecordField::kOffset},
+                                                                          {'T', RecordField::kTimestamp},
+                                                                          {'d', RecordField::kTimestamp},
+                                                                          {'k', RecordField::kKey},
+                                                                          {'K', RecordField::kKeySize},
+                                                                          {'s', RecordField::kValue},
+                                                                          {'v', RecordField::kValue},
+                                                                          {'S', RecordField::kValueSize},
+                                                                          {'V', RecordField::kValueSize},
+                                                                          {'h', RecordField::kHeaders}}};
 
 std::string headers_text(protocol::RecordHeaders headers) {
   std::string text;
@@ -34,24 +46,38 @@ std::string headers_text(protocol::RecordHeaders headers) {
     text.append(text.empty() ? "" : ",")
         .append(protocol::as_text(header->key))
         .append("=")
-        .append(text_or_null(header->value));
+        .append(header->value ? protocol::as_text(*header->value) : "null");
   return text;
 }
 
-std::string field_text(std::int32_t partition, const protocol::Record& record, RecordField field) {
+/// None for a null key or value.
+std::optional<std::string> field_text(std::string_view topic, std::int32_t partition, const protocol::Record& record,
+                                      RecordField field, RecordStyle style) {
+  const auto text_of = [](std::optional<protocol::ByteView> bytes) {
+    return bytes ? std::optional<std::string>(protocol::as_text(*bytes)) : std::nullopt;
+  };
+  const auto size_of = [](std::optional<protocol::ByteView> bytes) {
+    return bytes ? std::to_string(bytes->size()) : std::string("-1");
+  };
   switch (field) {
+    case RecordField::kTopic:
+      return std::string(topic);
     case RecordField::kPartition:
       return std::to_string(partition);
     case RecordField::kOffset:
       return std::to_string(record.offset);
     case RecordField::kTimestamp:
-      return std::to_string(record.timestamp);
+      return style.has_iso_times ? format_time_ms(record.timestamp) : std::to_string(record.timestamp);
     case RecordField::kKey:
-      return std::string(text_or_null(record.key));
+      return text_of(record.key);
+    case RecordField::kKeySize:
+      return size_of(record.key);
     case RecordField::kHeaders:
       return headers_text(record.headers);
     case RecordField::kValue:
-      return std::string(text_or_null(record.value));
+      return text_of(record.value);
+    case RecordField::kValueSize:
+      return size_of(record.value);
   }
   return {};
 }
@@ -131,19 +157,53 @@ std::vector<RecordField> parse_record_fields(std::string_view text) {
   return fields;
 }
 
-std::string record_as_text(std::int32_t partition, const protocol::Record& record, std::span<const RecordField> fields,
-                           std::string_view separator, bool escape) {
-  std::string line;
-  for (std::size_t i = 0; i < fields.size(); ++i) {
-    const std::string text = field_text(partition, record, fields[i]);
-    line.append(i == 0 ? "" : separator).append(escape ? protocol::printable(text) : text);
-  }
-  return line + "\n";
+RecordFormat format_of_fields(std::span<const RecordField> fields, std::string_view separator) {
+  RecordFormat format{{}, "null"};
+  for (const RecordField field : fields)
+    format.pieces.push_back({std::string(format.pieces.empty() ? "" : separator), field});
+  format.pieces.push_back({"\n", std::nullopt});
+  return format;
 }
 
-std::string record_as_json(std::string_view topic, std::int32_t partition, const protocol::Record& record) {
+Outcome<RecordFormat> parse_record_format(std::string_view text) {
+  RecordFormat format;
+  for (std::size_t percent = text.find('%'); percent != std::string_view::npos; percent = text.find('%')) {
+    RecordFormat::Piece piece{unescape_separator(text.substr(0, percent)), std::nullopt};
+    const std::string_view directive = text.substr(percent, 2);
+    text.remove_prefix(percent + directive.size());
+    for (const auto& [letter, field] : kFormatDirectives)
+      if (directive.ends_with(letter)) piece.field = field;
+    if (directive == "%%") {
+      piece.text += '%';
+    } else if (!piece.field) {
+      return Failure{
+          fmt::format("{} is no directive; expected one of %t %p %o %T %k %v %h %K %V %%", excerpt(directive))};
+    } else if (text.starts_with('{')) {
+      return Failure{fmt::format("{} takes no modifier; see --time-format, or write \\x7b for a brace", directive)};
+    }
+    format.pieces.push_back(std::move(piece));
+  }
+  format.pieces.push_back({unescape_separator(text), std::nullopt});
+  return format;
+}
+
+std::string record_as_text(std::string_view topic, std::int32_t partition, const protocol::Record& record,
+                           const RecordFormat& format, RecordStyle style) {
+  std::string line;
+  for (const RecordFormat::Piece& piece : format.pieces) {
+    line += piece.text;
+    if (!piece.field) continue;
+    const std::string text = field_text(topic, partition, record, *piece.field, style).value_or(format.null_text);
+    line += style.escapes ? protocol::printable(text) : text;
+  }
+  return line;
+}
+
+std::string record_as_json(std::string_view topic, std::int32_t partition, const protocol::Record& record,
+                           RecordStyle style) {
   boost::json::object object{
       {"topic", topic}, {"partition", partition}, {"offset", record.offset}, {"timestamp", record.timestamp}};
+  if (style.has_iso_times) object["time"] = format_time_ms(record.timestamp);
   put_record_bytes(object, "key", record.key);
   put_record_bytes(object, "value", record.value);
   boost::json::array& listed = object["headers"].emplace_array();
@@ -173,6 +233,7 @@ Outcome<client::OutgoingRecord> parse_record_json(std::string_view line) {
   if (partition) record.partition = static_cast<std::int32_t>(*partition);
   object.erase("topic");
   object.erase("offset");
+  object.erase("time");
   TRY_DO(require_no_more_members(object));
   return record;
 }

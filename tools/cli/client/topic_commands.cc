@@ -1,12 +1,16 @@
 #include "tools/cli/client/topic_commands.h"
 
 #include <fmt/core.h>
+#include <fnmatch.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <boost/json/object.hpp>
 #include <utility>
 
 #include "broker/client/offsets.h"
+#include "broker/config/excerpt.h"
+#include "broker/config/java_regex.h"
 #include "broker/config/resource_key.h"
 #include "broker/config/suggestion.h"
 #include "protocol/base/printable.h"
@@ -59,6 +63,19 @@ json::object topic_summary(const client::TopicMetadata& topic) {
           {"internal", topic.internal},
           {"partition_count", topic.partition_count()},
           {"replication_factor", topic.partitions.empty() ? 0 : topic.partitions.front().replicas.size()}};
+}
+
+void keep_matching_topics(const ListTopicsOptions& options, std::vector<client::TopicMetadata>& topics) {
+  if (options.patterns.empty()) return;
+  std::vector<JavaRegex> regexes;
+  for (std::size_t i = 0; options.is_regex && i < options.patterns.size(); ++i)
+    regexes.emplace_back(options.patterns[i]);
+  std::erase_if(topics, [&](const client::TopicMetadata& topic) {
+    if (options.is_regex)
+      return std::ranges::none_of(regexes, [&](const JavaRegex& each) { return each.matches(topic.name) == true; });
+    return std::ranges::none_of(
+        options.patterns, [&](const std::string& each) { return ::fnmatch(each.c_str(), topic.name.c_str(), 0) == 0; });
+  });
 }
 
 Outcome<json::array> partition_rows(ClientSession& session, const client::TopicMetadata& topic) {
@@ -114,17 +131,36 @@ Outcome<> run_topic_create(ClientSession& session, const CreateTopicOptions& opt
   return session.report(fmt::format("Created topic {}.\n", name), result);
 }
 
+Outcome<> validate_topic_list(const ListTopicsOptions& options) {
+  if (!options.is_regex) return {};
+  for (const std::string& pattern : options.patterns) {
+    const JavaRegex regex(pattern);
+    if (!regex.problem().empty())
+      return Failure{fmt::format("invalid regular expression {}: {}", excerpt(pattern), regex.problem())};
+  }
+  return {};
+}
+
 Outcome<> run_topic_list(ClientSession& session, const ListTopicsOptions& options) {
   const client::Deadline deadline = session.deadline();
-  TRY(const auto topics, session.cluster.retry(deadline, [&] { return session.cluster.all_topics(deadline); }));
-  std::string text;
+  TRY(auto topics, session.cluster.retry(deadline, [&] { return session.cluster.all_topics(deadline); }));
+  std::erase_if(topics, [&](const client::TopicMetadata& topic) { return topic.internal && !options.internal; });
+  keep_matching_topics(options, topics);
+  if (topics.empty() && !options.patterns.empty() && !options.is_regex)
+    session.note("no topic matches; a pattern covers the whole name, as in 'order*', and --regex takes 'order.*'");
+  std::string names;
   json::array rows;
+  json::array shown;
   for (const client::TopicMetadata& topic : topics) {
-    if (topic.internal && !options.internal) continue;
-    text.append(protocol::printable(topic.name)).append("\n");
-    rows.push_back(topic_summary(topic));
+    names.append(protocol::printable(topic.name)).append("\n");
+    const json::object summary = topic_summary(topic);
+    shown.push_back(json::object{{"topic", topic.name},
+                                 {"partitions", summary.at("partition_count")},
+                                 {"replicas", summary.at("replication_factor")}});
+    rows.push_back(summary);
   }
-  return session.report(text, rows);
+  return session.report(::isatty(STDOUT_FILENO) == 1 ? text_table(shown, {"topic", "partitions", "replicas"}) : names,
+                        rows);
 }
 
 Outcome<> run_topic_describe(ClientSession& session, const DescribeTopicOptions& options) {

@@ -15,8 +15,12 @@ struct CreateTopicOptions {
 Outcome<> run_topic_create(ClientSession& session, const CreateTopicOptions& options);
 
 struct ListTopicsOptions {
+  std::vector<std::string> patterns;  // a topic must match one, if there are any
+  bool is_regex = false;              // otherwise they are the shell's wildcards
   bool internal = false;
 };
+Outcome<> validate_topic_list(const ListTopicsOptions& options);
+/// A terminal gets a table, and a pipe only the names.
 Outcome<> run_topic_list(ClientSession& session, const ListTopicsOptions& options);
 
 struct DescribeTopicOptions {
