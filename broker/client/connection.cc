@@ -29,6 +29,7 @@ constexpr VersionRange kClientVersions[] = {
     {ApiKey::kListOffsets, 1, 9},
     {ApiKey::kMetadata, 4, 12},
     {ApiKey::kDescribeCluster, 0, 2},
+    {ApiKey::kDescribeTopicPartitions, 0, 0},
     {ApiKey::kDescribeQuorum, 0, 2},
     {ApiKey::kDescribeLogDirs, 1, 5},
     {ApiKey::kAlterReplicaLogDirs, 1, 2},

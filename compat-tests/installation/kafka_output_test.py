@@ -54,7 +54,7 @@ CHANGES = (
 REPORTS = (
     ("kafka-topics $B --list", 0, "__consumer_offsets\n__share_group_state\na.b\norders\n"),
     ("kafka-topics $B --describe --topic 'ord\\w+'", 0, ORDERS),
-    ("kafka-topics $B --describe --exclude-internal", 0, f"Topic: a.b\t…\tPartitionCount: 2\t…retention.ms=9000000…\n⋮{ORDERS}"),
+    ("kafka-topics $B --describe --exclude-internal", 0, f"Topic: a.b\t…\tPartitionCount: 2\t…\t…retention.ms=9000000…\n⋮{ORDERS}"),
     ("kafka-consumer-groups $B --list", 0, "billing\nstuck-on-the-first-1\n"),
     ("kafka-consumer-groups $B --describe --group billing", 0, BILLING),
     ("kafka-consumer-groups $B --describe --all-groups --offsets", 0, BILLING + STUCK),

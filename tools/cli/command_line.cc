@@ -20,6 +20,7 @@
 #include "tools/cli/completion.h"
 #include "tools/cli/exit_code.h"
 #include "tools/cli/help_text.h"
+#include "tools/cli/kafka_script_command.h"
 #include "tools/cli/output.h"
 #include "tools/cli/usage.h"
 
@@ -76,8 +77,8 @@ TakeText take_design(std::optional<StorageDesign>& design) {
   return [&design](const std::string& name) -> std::string {
     design = find_design(name);
     if (design) return {};
-    if (name == "commitlog") return "two designs have a CommitLog; choose shared-log or hybrid";
-    return "unknown design '" + excerpt(name) + "'; choose shared-log, log-per-partition or hybrid";
+    if (name == "commitlog") return "two layouts have a CommitLog; choose shared-log or hybrid";
+    return "unknown layout '" + excerpt(name) + "'; choose shared-log, log-per-partition or hybrid";
   };
 }
 
@@ -87,7 +88,7 @@ void add_serve_options(CLI::App& serve, ServeOptions& options, Texts& texts) {
   serve.add_flag("--dev", options.dev,
                  "for tests: listen on 127.0.0.1, start new groups at once, and delete all data at shutdown");
   add_parsed(serve, "--layout", kStorageDesignChoices,
-             "the storage design: RocketMQ's, Kafka's, or the default, which combines them",
+             "the storage layout: RocketMQ's, Kafka's, or the default, which combines them",
              take_design(options.design));
   add_parsed(serve, "-p,--port", "N", "listen on this port of 127.0.0.1; 0 picks a free one",
              take_integer<std::uint16_t>(options.port, 0));
@@ -184,6 +185,7 @@ CommandLine parse_command_line(int argument_count, const char* const* arguments)
   const CLI::App* const compare_command = add_compare_command(app, compare);
   add_compat_command(app, client);
   add_completion_command(app, client);
+  if (argument_count > 1 && arguments[1] == kKafkaScriptCommand) add_kafka_script_command(app, client);
   CLI::App* const show_version = app.add_subcommand("version", "print version, commit and format version");
   std::vector<std::string> help_words;
   CLI::App* const help = app.add_subcommand("help", "list the subcommands, or explain one");
