@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+LESSON = "docs/guides/lesson.md"
 SHELL_LANGUAGES = ("sh", "bash", "shell", "console")
 BLOCK = re.compile(r"^(?P<indent> *)```(?P<language>\w*)\n(?P<text>.*?)^(?P=indent)```\n|^## (?P<heading>[^\n]*)", re.DOTALL | re.MULTILINE)
 
@@ -31,6 +32,7 @@ EXEMPTIONS = (
     Exemption("docs/operations/kubernetes.md", "", "it needs Kubernetes; installation/kubernetes_guest.py and chart_test.py run them"),
     Exemption("docs/internals/inspecting.md", "", "inspect/inspect_test.py runs them on the fixed directory that their output shows"),
     Exemption("docs/guides/compatibility_suite.md", "(pip install|braid-compat) ", "it needs a package registry; side_by_side/pip_test.py runs them"),
+    Exemption(r"docs/guides/testing.md#(Python|Node\.js)$", "", "they install the packages; installation/registry_packages_test.py runs them"),
     Exemption("docs/guides/migrating.md", "connect-mirror-maker.sh ", "it needs Apache Kafka; mirror/kafka_test.py runs it with the page's file"),
     Exemption("", "braid compare .*--kafka-home", "it warms up a JVM for minutes; compare/kafka_column_test.py runs a short form"),
     Exemption("", "braid compare .*--like", "it needs a cluster with traffic; compare/like_test.py runs it on one"),

@@ -20,6 +20,12 @@ class Manual(unittest.TestCase):
             done = subprocess.run([*ISOLATED, sys.executable, "-B", pathlib.Path(__file__).with_name("reader.py"), page, folder], text=True,
                                   stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=PAGE_SECONDS, check=False)
         self.assertEqual(done.returncode, 0, done.stdout)
+        return done.stdout
+
+    def test_the_lesson_counts_an_fsync_for_each_partition_against_one_for_all(self):
+        per_partition, shared, hybrid = map(int, re.findall(r"(?m)^fsyncs: (\d+)$", self.read(manual.LESSON)))
+        self.assertGreaterEqual(per_partition, 100)
+        self.assertLessEqual({shared, hybrid}, set(range(1, 10)))
 
     def test_every_exemption_is_needed(self):
         used = {block.exemption(line) for page in manual.pages() for block in manual.blocks(page) for line in block.lines}
@@ -36,7 +42,7 @@ class Manual(unittest.TestCase):
             self.assertTrue(any(block.output and block.lines_to_run() for block in manual.blocks(page)), page)
 
 
-for name in filter(manual.has_commands, manual.pages()):
+for name in set(filter(manual.has_commands, manual.pages())) - {manual.LESSON}:
     setattr(Manual, "test_" + re.sub(r"\W", "_", name.lower()), lambda self, page=name: self.read(page))
 
 if __name__ == "__main__":

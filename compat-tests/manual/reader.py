@@ -52,7 +52,7 @@ class Terminal(ServerProcess):
         super().__init__(reader.folder / f"terminal-{len(reader.terminals)}", cwd=reader.folder)
         self.line, self.ready, self.environment = line, ready, dict(reader.environment)
         if ".properties" not in line:  # a broker must not use the default data directory, or the HTTP port of another
-            self.environment |= {"KAFKA_LOG_DIRS": str(self.directory), "KAFKA_HTTP_LISTENER": ""}
+            self.environment |= {"KAFKA_LOG_DIRS": str(self.directory)} | ({} if reader.page == manual.LESSON else {"KAFKA_HTTP_LISTENER": ""})
 
     def command(self) -> list[str]:
         return ["bash", "-c", f"exec {self.line}"]
@@ -153,6 +153,7 @@ class Reader:
             else:
                 script += f"{line}\n"
         output += self.run(script, fails="failed" in block.output)
+        print(output, end="")
         assert block.shows(output), f"{block.place} shows\n{block.output}but the output is\n{output}"
 
     def read(self) -> None:
