@@ -73,8 +73,10 @@ braid_embed(braid_explorer_assets
   kExplorerComponents http/explorer/web/components.js
   kExplorerFormat http/explorer/web/format.js
   kExplorerGroups http/explorer/web/groups.js
+  kExplorerLabels http/explorer/web/labels.js
   kExplorerLogMap http/explorer/web/log_map.js
   kExplorerMap http/explorer/web/map.js
+  kExplorerMapControls http/explorer/web/map_controls.js
   kExplorerMirror http/explorer/web/mirror.js
   kExplorerPayload http/explorer/web/payload.js
   kExplorerRecordTable http/explorer/web/record_table.js

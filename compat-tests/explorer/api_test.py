@@ -176,7 +176,7 @@ class EitherLayout:
             self.broker.commit("idle", topic, {0: 1})
         member = self.broker.join("workers", "jobs", range(30), instance="pod-1")
         page = self.broker.api("groups", topic="jobs")
-        self.assertEqual([(each["name"], each["members"], each["lag"]) for each in page["items"]], [("idle", 0, 1), ("workers", 1, 0)])
+        self.assertEqual([(each["name"], each["members"], each["lag"]) for each in page["items"]], [("idle", 0, 1), ("workers", 1, None)])
         self.assertEqual([each["partitions_uncommitted"] for each in page["items"]], [29, 30])
         self.assertEqual((page["other_coordinators"], page["coordinator_offline"]), ([], False))
         self.assertEqual([each["name"] for each in self.broker.api("groups", topic="orders")["items"]], ["billing"])
@@ -224,11 +224,19 @@ class EitherLayout:
     def test_groups_report_members_and_lag(self):
         self.assertEqual(self.broker.api("groups", filter="bill")["items"],
                          [{"name": "billing", "state": "Empty", "type": "classic", "members": 0, "topics": 1, "lag": 7, "partitions_unavailable": 0,
-                           "partitions_uncommitted": 0}])
-        self.assertEqual([(each["committed_offset"], each["lag"]) for each in self.broker.api("offsets", group="billing")["items"]], [(5, 7), (99, 0)])
+                           "partitions_uncommitted": 0, "partitions_unknown": 1}])
+        self.assertEqual([(each["committed_offset"], each["lag"]) for each in self.broker.api("offsets", group="billing")["items"]], [(5, 7), (99, None)])
         with GroupClient(self.broker.port) as client:
             client.join("joining", "", 60_000, 60_000)
             self.assertEqual(self.broker.api("offsets", group="joining")["group"]["members"], 1)
+
+    def test_groups_are_sorted_by_lag_across_pages_with_unknown_lag_first(self):
+        for name, offsets in (("by-a", {0: 12, 1: 2}), ("by-b", {0: 10, 1: 2}), ("by-c", {0: 1}), ("by-d", {0: 12})):
+            self.broker.commit(name, "orders", offsets)
+        pages = [self.broker.api("groups", filter="by-", sort="lag", limit=3, skip=skip) for skip in (0, 3)]
+        self.assertEqual([[each["name"] for each in page["items"]] for page in pages], [["by-d", "by-c", "by-b"], ["by-a"]])
+        self.assertEqual([(page["sort"], page["total"]) for page in pages], [("lag", 4)] * 2)
+        self.assertEqual([each["name"] for each in self.broker.api("groups", filter="by-", limit=2, skip=1)["items"]], ["by-b", "by-c"])
 
     def test_replicas_of_internal_topics_are_listed_last(self):
         topics = [each["topic"] for each in self.broker.api("replicas", limit=500)["items"]]
@@ -248,6 +256,8 @@ class EitherLayout:
                 ("records?topic=orders&order=newest&first_partition=2", 404, "no partition 2"), ("groups?topic=none", 404, "does not exist"),
                 ("records?topic=%FF", 404, "does not exist"), ("records?topic=__cluster_metadata", 404, "does not exist"),
                 ("segments?topic=orders&partition=2", 404, "no partition 2"), ("trace?topic=orders&partition=0&offset=12", 404, "high watermark is 12"),
+                ("groups?sort=age", 400, "name or lag"), ("segments/batches?internal=no", 400, "true or false"),
+                ("segments/batches?topic=orders,none", 404, "'none' does not exist"), ("commitlog/entries?topic=,", 404, "does not exist"),
                 ("topics?sort=age", 400, "name or size"), ("offsets?group=nobody", 404, "nobody"), ("nothing", 404, "/api/v1/topics")):
             with self.subTest(target):
                 actual, body, _ = self.broker.request("/api/v1/" + target)
@@ -364,6 +374,30 @@ class SharedLog(EitherLayout, unittest.TestCase):
                     self.assertEqual(after["position"], end if end % (1 << 20) else end + 4096)
             shares = [topic["size_bytes"] for file in broker.api("commitlog/files")["items"] for topic in file["topics"] if topic["topic"] == "large"]
             self.assertEqual(shares, [2 * len(large)] + [3 * len(large)] * 10)
+
+    def test_the_entries_of_chosen_topics_are_found_behind_any_amount_of_others(self):
+        def found(**choice):
+            page = broker.api("commitlog/entries", limit=500, **choice)
+            return [(each["topic"], each["base_offset"]) for each in page["items"] if each["type"] == "batch"]
+        small, large = batch([(None, b"x", None)]), batch([(None, b"x" * 900_000, None)])
+        with ExploredBroker(NO_CLEANING) as broker:
+            for topic in ("flushed", "quiet", "bulk"):
+                broker.create(topic)
+            broker.produce("flushed", 0, *[small] * 150)
+            for _ in range(2):
+                broker.produce("quiet", 0, small)
+                broker.produce("bulk", 0, *[large] * 11)
+                broker.produce("flushed", 0, small)
+            broker.commit("billing", "quiet", {0: 0})
+            self.assertEqual({topic for topic, _ in found()} - {"__cluster_metadata"}, {"bulk", "flushed", "__consumer_offsets"})
+            self.assertEqual({topic for topic, _ in found(internal="false")}, {"bulk", "flushed"})
+            self.assertEqual(found(topic="quiet"), [("quiet", 0), ("quiet", 1)])
+            self.assertEqual(broker.stop(), 0)
+            self.assertEqual(run("inspect", "rebuild", broker.directory).returncode, 0)  # It writes the queues to their files.
+            with ExploredBroker({"log.dirs": broker.directory, **NO_CLEANING}) as broker:
+                self.assertTrue(broker.api("trace", topic="flushed", partition=0, offset=150)["queue"]["flushed"])
+                self.assertEqual(found(topic="flushed"), [("flushed", offset) for offset in range(152)])
+                self.assertEqual(found(topic="quiet,flushed")[-4:], [("quiet", 0), ("flushed", 150), ("quiet", 1), ("flushed", 151)])
 
     def test_deleted_batches_are_not_live(self):
         def owners():

@@ -16,6 +16,7 @@ from explored_broker import NOW, ExploredBroker, batch
 from harness.broker import PATIENCE_SECONDS
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
+from harness.group_calls import GroupClient
 from harness.telemetry_calls import Instance, counter, gauge, payload, subscribe
 from harness.tiered_topics import TIERED, await_remote_only, tiering_settings
 from harness.transaction_calls import GROUP, Session
@@ -143,6 +144,54 @@ class Pages(unittest.TestCase):
         self.click(".map .file + a rect", By.CSS_SELECTOR)
         self.expect("Relocated segment")
         self.expect("clicks-0, offset")
+
+    def test_the_map_opens_on_the_users_records_and_has_a_choice_of_topics(self) -> None:
+        def owners():
+            return self.evaluate("[...new Set([...document.querySelectorAll('.map a')].map(node => node.dataset.owner))].sort()")
+        broker = self.start()
+        self.open()
+        self.expect("This broker stores no records yet")
+        for topic in ("greetings", "orders"):
+            broker.create(topic)
+            broker.produce(topic, 0, batch([(None, b"hello", None)]))
+        for group in ("idle", "slow"):
+            broker.commit(group, "greetings", {0: int(group == "idle")})
+        with GroupClient(broker.port) as client:
+            for _ in range(250):
+                client.commit("idle", "greetings", {0: 1})
+        broker.join("stuck", "orders", [0])
+        self.browser.refresh()
+        self.expect("ConsumeQueues", "first_records")
+        self.assertEqual((owners(), self.count(".map .fold")), (["greetings-0", "orders-0"], 1))
+        self.click("internal", By.NAME)
+        self.until(lambda: any(owner.startswith("__consumer_offsets") for owner in owners()), "the offset commits")
+        self.submit("topic", "orders")
+        self.until(lambda: owners() == ["orders-0"], "the chosen topic")
+        self.submit("topic", "ordres")
+        self.until(lambda: "does not exist" in self.evaluate("document.querySelector('[name=topic]').validationMessage"), "the error")
+        self.click("Groups")
+        self.expect("Consumer groups")
+        self.assertEqual(list(zip(self.texts("td:first-child"), self.texts("td:nth-child(6)"), strict=True)), [("stuck", "unknown"), ("slow", "1"), ("idle", "0")])
+        self.click("Group")
+        self.until(lambda: self.texts("td:first-child") == ["idle", "slow", "stuck"], "the order of names")
+        self.click("stuck")
+        self.expect("leaves out 1 partition without a valid committed offset")
+
+    def test_labels_tell_topics_with_long_and_similar_names_apart(self) -> None:
+        def labels(topics):
+            script = "const done = arguments[1]; import('./assets/labels.js').then(({labelsOf}) => done([...labelsOf(arguments[0]).values()]))"
+            return self.browser.execute_async_script(script, topics)
+        topics = [f"com.example.{region}.{kind}.events.v1" for region in ("eu", "us") for kind in ("orders", "refunds")]
+        broker = self.start("partition")
+        for topic in topics:
+            broker.create(topic)
+            broker.produce(topic, 0, batch([(None, b"x", None)]))
+        self.open()
+        self.expect("4 of 4 partitions")
+        self.assertEqual(self.evaluate("[...document.querySelectorAll('.map .name')].map(node => node.lastChild.data)"),
+                         ["…eu.orders…v1-0", "…eu.refunds…-0", "…us.orders…v1-0", "…us.refunds…-0"])
+        self.assertEqual(len({each["short"] for each in labels(["x" * 20 + digit + "x" * 20 for digit in "123"])}), 3)
+        self.assertEqual(len({each["number"] for each in labels([f"t{n}" for n in range(11)])}), 11, "there are only ten colours")
 
     def test_a_schedule_topic_shows_its_waiting_records(self):
         broker = self.start()
@@ -366,10 +415,10 @@ class Pages(unittest.TestCase):
         with contextlib.closing(Session(self.broker.port)) as session:
             session.call((GROUP, "billing"), "offset_commit", 8, group_id="billing", topics=[{"name": "orders", "partitions": [{}]}])
         self.open("groups")
-        self.expect("at least 0", "groups_elsewhere")
+        self.expect("Empty\t0\t1\t0", "groups_elsewhere")
         self.assertEqual(self.count(".notice"), 0)
         self.click("billing")
-        self.expect("leaves out 2 partitions without a committed offset")
+        self.expect("Committed offsets")
         self.open("cluster")
         self.expect(MARKUP)
         cluster.brokers[2].stop()
@@ -394,7 +443,7 @@ class Pages(unittest.TestCase):
         self.expect("no partition 0 on this broker; its leader is broker 2")
         cluster.brokers[2].stop()
         self.open("groups")
-        self.expect("at least 0")
+        self.expect("1\tunknown")
         self.click("billing")
         self.expect("leave out 1 unavailable partition.", "unavailable")
         self.assertEqual(self.count(".notice.warning"), 1)

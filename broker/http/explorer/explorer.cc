@@ -73,6 +73,8 @@ constexpr std::array kAssets{
     Asset{"/assets/format.js", &embedded::kExplorerFormat},
     Asset{"/assets/transactions.js", &embedded::kExplorerTransactions},
     Asset{"/assets/groups.js", &embedded::kExplorerGroups},
+    Asset{"/assets/labels.js", &embedded::kExplorerLabels},
+    Asset{"/assets/map_controls.js", &embedded::kExplorerMapControls},
     Asset{"/assets/log_map.js", &embedded::kExplorerLogMap},
     Asset{"/assets/map.js", &embedded::kExplorerMap},
     Asset{"/assets/mirror.js", &embedded::kExplorerMirror},

@@ -3,6 +3,8 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -69,43 +71,64 @@ boost::asio::awaitable<GroupNames> merge_group_names(const std::vector<Coordinat
   co_return names;
 }
 
-/// One call for each coordinator of a group on the page.
-std::vector<CoordinatorCall> summary_calls(const GroupNames& names, const GroupReportQuery& listing) {
-  std::map<std::int32_t, std::vector<std::string>> groups;
+/// The calls that summarize the groups with the indexes [begin, end) in the order of names.
+std::vector<CoordinatorCall> summary_calls(const GroupNames& names, const std::optional<std::string>& topic,
+                                           std::int64_t begin, std::int64_t end) {
+  std::vector<CoordinatorCall> calls;
+  std::map<std::int32_t, std::size_t> last_calls;  // by broker
   std::int64_t index = 0;
   for (const auto& [name, broker] : names.brokers) {
-    if (index == listing.end) break;
-    if (index++ >= listing.begin) groups[broker].push_back(name);
+    if (index == end) break;
+    if (index++ < begin) continue;
+    if (!last_calls.contains(broker) || std::ssize(calls[last_calls[broker]].query.groups) == kGroupReportItemsMax) {
+      last_calls[broker] = calls.size();
+      calls.push_back({broker, {.kind = GroupReportQuery::Kind::kSummaries, .topic = topic}});
+    }
+    calls[last_calls[broker]].query.groups.push_back(name);
   }
-  std::vector<CoordinatorCall> calls;
-  calls.reserve(groups.size());
-  for (auto& [broker, own] : groups)
-    calls.push_back(
-        {broker, {.kind = GroupReportQuery::Kind::kSummaries, .topic = listing.topic, .groups = std::move(own)}});
   return calls;
 }
 
-json::array sorted_summaries(std::vector<CoordinatorCall>& calls) {
-  std::map<std::string, json::value*> by_name;
+/// Higher ranks come first. A lag that is unknown may be the largest, and a group without offsets has none.
+std::int64_t lag_rank(const json::object& summary) {
+  const auto number = [&](std::string_view name) -> std::int64_t {
+    const json::value* const value = summary.if_contains(name);
+    boost::system::error_code not_a_number;  // null counts as 0 here, and the next field tells
+    return value != nullptr ? value->to_number<std::int64_t>(not_a_number) : 0;
+  };
+  if (number("lag") > 0) return number("lag");
+  if (number("partitions_unknown") > 0 || number("partitions_unavailable") > 0) return INT64_MAX;
+  return number("topics") > 0 ? 0 : -1;
+}
+
+/// By name, or the page's part of them by lag.
+json::array sorted_summaries(std::vector<CoordinatorCall>& calls, const ListPage& page, bool is_by_lag) {
+  std::vector<std::tuple<std::int64_t, std::string_view, json::value*>> order;
   for (CoordinatorCall& call : calls) {
     if (!call.report) continue;
     for (json::value& item : call.report->at("items").get_array())
-      by_name[std::string(item.at("name").get_string())] = &item;
+      order.emplace_back(is_by_lag ? -lag_rank(item.get_object()) : 0, item.at("name").get_string(), &item);
   }
+  std::ranges::sort(order);
   json::array items;
-  for (const auto& [name, item] : by_name) items.push_back(std::move(*item));
+  for (std::int64_t index = is_by_lag ? page.begin() : 0; index < std::min<std::int64_t>(page.end(), std::ssize(order));
+       ++index)
+    items.push_back(std::move(*std::get<json::value*>(order[static_cast<std::size_t>(index)])));
   return items;
 }
 
 }  // namespace
 
-// The coordinators first list names, so that only the groups of one page need their lag computed.
+// The coordinators first list names, so that in their order only the groups of one page need their lag computed.
 boost::asio::awaitable<HttpReply> get_groups(const ExplorerSources& sources, UrlQuery query) {
   const ListPage page(query);
+  const std::string order = query.text("sort").value_or("name");
+  if (order != "name" && order != "lag") query.reject("parameter sort must be name or lag");
+  const std::int64_t names_end = order == "lag" ? std::max(page.end(), kGroupsByLagMax) : page.end();
   const GroupReportQuery listing{.filter = query.text("filter").value_or(""),
                                  .topic = query.text("topic"),
-                                 .begin = page.begin(),
-                                 .end = page.end()};
+                                 .begin = names_end - (page.end() - page.begin()),
+                                 .end = names_end};
   if (const auto rejection = sources.validate(query, listing.topic)) co_return *rejection;
 
   json::object body = coordinators_json(sources, kOffsetsTopic);
@@ -118,7 +141,9 @@ boost::asio::awaitable<HttpReply> get_groups(const ExplorerSources& sources, Url
   }
   co_await call_coordinators(sources, listings);
   const GroupNames names = co_await merge_group_names(listings);
-  std::vector<CoordinatorCall> summaries = summary_calls(names, listing);
+  const bool is_by_lag = order == "lag" && names.total <= kGroupsByLagMax;
+  std::vector<CoordinatorCall> summaries =
+      summary_calls(names, listing.topic, is_by_lag ? 0 : page.begin(), is_by_lag ? names.total : page.end());
   co_await call_coordinators(sources, summaries);
 
   std::set<std::int32_t> unreachable;
@@ -130,7 +155,8 @@ boost::asio::awaitable<HttpReply> get_groups(const ExplorerSources& sources, Url
   if (asks_others) body["other_coordinators"] = json::array(unreachable.begin(), unreachable.end());
   body["loading"] = names.loading;
   body["total"] = names.total;
-  body["items"] = sorted_summaries(summaries);
+  body["sort"] = is_by_lag ? "lag" : "name";
+  body["items"] = sorted_summaries(summaries, page, is_by_lag);
   co_return page.finish_selected(std::move(body));
 }
 

@@ -30,8 +30,13 @@ inline constexpr std::size_t kMappedPartitionsMax = 8;
 inline constexpr std::size_t kMappedBatchesMax = 48;
 inline constexpr std::size_t kMappedLookupsMax = 192;
 
-/// Log bytes searched for one page of entries. An open map repeats the search every two seconds.
-inline constexpr std::int64_t kEntrySearchBytesMax = 8 << 20;
+/// Reads of up to 256 KiB of the log, and of single queue units, for one page of entries. An open map repeats the
+/// search every two seconds.
+inline constexpr std::size_t kEntrySearchStepsMax = 32;
+inline constexpr std::size_t kQueueLookupsMax = 4096;
+
+/// Groups that can be sorted by lag, for which each request computes the lag of them all.
+inline constexpr std::int64_t kGroupsByLagMax = 5000;
 
 /// How much of a record is returned. A page of records holds at most about 1 MiB of their bytes.
 inline constexpr std::size_t kListedFieldBytesMax = 1024;

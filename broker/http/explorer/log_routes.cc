@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/http/explorer/entry_search.h"
 #include "broker/http/explorer/limits.h"
 #include "broker/http/explorer/response.h"
 #include "broker/http/explorer/routes.h"
@@ -166,18 +167,13 @@ boost::asio::awaitable<HttpReply> get_log_entries(const ExplorerSources& sources
   const LogPosition before{query.integer("before").value_or(INT64_MAX)};
   const auto limit = static_cast<std::size_t>(query.integer("limit", 1, kPageItemsMax).value_or(kPageItemsDefault));
   HostedStore* const hosted = requested_store(sources, query);
-  if (const auto problem = query.problem()) co_return error_response(HttpStatus::kBadRequest, *problem);
+  const TopicChoice choice(query);
+  if (const auto rejection = choice.validate(sources, query)) co_return *rejection;
   if (hosted == nullptr) co_return offline_directory();
   storage::CommitLogStore* const store = commit_log_of(*hosted);
   if (store == nullptr) co_return no_commit_log();
 
-  const LogBrowser browser = store->browser();
-  const LogBrowser::Search search{store->state().files(), store->progress().written, before, limit,
-                                  kEntrySearchBytesMax};
-  protocol::Result<LogBrowser::Entries> entries = LogBrowser::Entries{};
-  const auto read = [&] { entries = browser.entries(search); };
-  const boost::system::error_code error = co_await hosted->disk().finish(read);
-  if (error) co_return read_error_response(error);
+  const protocol::Result<LogBrowser::Entries> entries = co_await search_entries(*hosted, choice, before, limit);
   if (entries.has_error()) co_return read_error_response(entries.error());
   co_return entries_response(*hosted, store->state(), *entries);
 }

@@ -11,6 +11,7 @@
 #include "broker/http/explorer/limits.h"
 #include "broker/http/explorer/response.h"
 #include "broker/http/explorer/routes.h"
+#include "broker/http/explorer/topic_choice.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/store_set.h"
 #include "broker/runtime/pacer.h"
@@ -119,9 +120,9 @@ boost::asio::awaitable<void> add_mapped_partition(const ExplorerSources& sources
 }  // namespace
 
 boost::asio::awaitable<HttpReply> get_segment_batches(const ExplorerSources& sources, UrlQuery query) {
-  const auto name = query.text("topic");
+  const TopicChoice choice(query);
   const auto directory = query.integer("directory", 0, std::ssize(sources.node.stores.directories()) - 1);
-  if (const auto rejection = sources.validate(query, name)) co_return *rejection;
+  if (const auto rejection = choice.validate(sources, query)) co_return *rejection;
 
   const auto image = sources.node.metadata.image();
   std::vector<MappedPartition> newest;
@@ -129,7 +130,7 @@ boost::asio::awaitable<HttpReply> get_segment_batches(const ExplorerSources& sou
   Pacer pacer;
   std::size_t listed_segments = 0;
   for (const auto& topic : image->by_name) {
-    if ((name && topic->name != *name) || !sources.may_describe(topic_resource(topic->name))) continue;
+    if (!choice.includes(topic->name) || !sources.may_describe(topic_resource(topic->name))) continue;
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {
       if (pacer.due(1 + std::exchange(listed_segments, 0))) co_await pacer.yield();
       const Partition* const partition = sources.find(*topic, index);

@@ -37,8 +37,8 @@
  *   leader_epoch: number, producer_id: number, crc: number}} Batch
  * @typedef {{topic: string, directory: number | null, queue?: QueueStep, entry?: EntryStep, index?: IndexStep, segment?: Segment & {file_position: number},
  *   remote?: {folder: string}, batch: Batch, record: KafkaRecord}} Trace
- * @typedef {{name: string, state: string, type: string, members: number, topics: number, lag: number, partitions_unavailable: number,
- *   partitions_uncommitted: number}} Group
+ * @typedef {{name: string, state: string, type: string, members: number, topics: number, lag: number | null, partitions_unavailable: number,
+ *   partitions_uncommitted: number, partitions_unknown: number}} Group
  * @typedef {{id: string, client_id: string, type: string, epoch: number, assigned: number, revoking: number, target: number,
  *   standby?: number}} GroupMember
  * @typedef {{group_epoch: number, assignment_epoch: number, assignor: string, members: GroupMember[], status?: string}} Reconciliation
@@ -47,7 +47,7 @@
  *   partition_count: number | null, partitions: TopicPartition[] | null}} ClassicMember
  * @typedef {{generation: number, protocol_type: string | null, protocol: string | null, members: ClassicMember[]}} ClassicGroup
  * @typedef {{loading: boolean, other_coordinators: number[], coordinator_offline: boolean, unreachable_brokers?: number[]}} Coordinators
- * @typedef {{topic: string, partition: number, committed_offset: number, high_watermark: number, lag: number}} GroupOffset
+ * @typedef {{topic: string, partition: number, committed_offset: number, high_watermark: number, lag: number | null}} GroupOffset
  * @typedef {{transactional_id: string, state: string, producer_id: number, producer_epoch: number, timeout_ms: number, start_time: number,
  *   partition_count: number, partitions: TopicPartition[]}} Transaction
  * @typedef {{instance_id: string, client_id: string, software_name: string, software_version: string, principal: string, address: string,
@@ -81,7 +81,7 @@
  *     partitions_elsewhere: number, partitions_offline: number, next_partition?: number | null, newer?: {after: string}},
  *   waiting: {items: WaitingRecord[], next: {cursor: string} | null, partitions_elsewhere: number, partitions_incomplete: number},
  *   trace: Trace,
- *   groups: Page<Group> & Coordinators,
+ *   groups: Page<Group> & Coordinators & {sort: "name" | "lag"},
  *   offsets: Page<GroupOffset> & {group: Group, reconciliation?: Reconciliation, classic?: ClassicGroup},
  *   transactions: Page<Transaction> & Coordinators,
  *   clients: Page<Client> & ClientCoverage & {has_subscription: boolean, matching: number},

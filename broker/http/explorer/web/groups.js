@@ -5,43 +5,49 @@ import { badge, bar, card, coordinatorNotice, form, html, link, notice, pager, s
 import { colour, count, partitionList } from "./format.js";
 
 /** @import { ClassicGroup, Group, Query, Reconciliation } from "./api.js" */
+/** @import { Child } from "./components.js" */
 
 /** @param {Query} query */
 export const groupsForm = (query) => form("groups", query, "Filter", [["filter", "Group name contains"]]);
 
 /** @param {Group} group */
-function lagText({ topics, lag, partitions_unavailable: unavailable, partitions_uncommitted: uncommitted }) {
-  if (topics === 0) return "no offsets";
-  if (unavailable > 0) return html("span", { class: "warning" }, `at least ${count(lag)}`);
-  return uncommitted > 0 ? `at least ${count(lag)}` : count(lag);
+function lagText({ lag, partitions_unknown: unknown, partitions_unavailable: unavailable }) {
+  if (!unknown && !unavailable) return lag === null ? "no offsets" : count(lag);
+  const text = lag ? `at least ${count(lag)}` : "unknown";
+  return unavailable > 0 || !lag ? html("span", { class: "warning" }, text) : text;
 }
 
 /**
  * @param {Group[]} groups
  * @param {string} emptyText
+ * @param {(title: string, order: string) => Child} [sortBy] Makes the title of a column that sorts the list. The list of one topic has none.
  */
-export function groupsTable(groups, emptyText, isOneTopic = false) {
+export function groupsTable(groups, emptyText, sortBy) {
   /** @type {[string, (group: Group) => string, string]} */
   const topics = ["Topics", (group) => count(group.topics), "number"];
-  const largest = Math.max(...groups.map((group) => group.lag));
+  const largest = Math.max(...groups.map((group) => group.lag ?? 0));
   return stacked(table(groups, [
-    ["Group", (group) => link("offsets", { group: group.name }, group.name || "(empty name)")],
+    [sortBy?.("Group", "name") ?? "Group", (group) => link("offsets", { group: group.name }, group.name || "(empty name)")],
     ["Protocol", (group) => group.type],
     ["State", (group) => stateBadge(group.state)],
     ["Members", (group) => count(group.members), "number"],
-    ...(isOneTopic ? [] : [topics]),
-    ["Lag", lagText, "number"],
-    ["Relative lag", (group) => bar(largest, [{ value: group.lag, background: "var(--accent)" }])],
+    ...(sortBy ? [topics] : []),
+    [sortBy?.("Lag", "lag") ?? "Lag", lagText, "number"],
+    ["Relative lag", (group) => group.lag !== null && bar(largest, [{ value: group.lag, background: "var(--accent)" }])],
   ], emptyText));
 }
 
 /** @param {Query} query */
 export async function groupsPage(query) {
-  const page = await get("groups", { filter: query.filter, skip: query.skip });
+  const { filter, skip, sort = "lag" } = query;
+  const page = await get("groups", { filter, skip, sort });
   const partial = coordinatorNotice(page, "groups");
   const none = partial ? "There are no groups to show." : "There are no consumer groups yet.";
-  return [card("Consumer groups", "Lag is the distance from the committed offsets to the high watermarks.", partial,
-    groupsTable(page.items, query.filter ? "No group matches this filter." : none),
+  /** @type {(title: string, order: string) => HTMLElement} */
+  const sortBy = (title, order) => link("groups", { filter, sort: order }, title, page.sort === order && " ▾");
+  return [card("Consumer groups", "Lag is the distance from the committed offsets to the high watermarks. Groups whose lag is unknown rank first.", partial,
+    notice(page.sort !== sort && "There are too many groups to sort them by lag. Filter them first."),
+    groupsTable(page.items, filter ? "No group matches this filter." : none, sortBy),
     pager("groups", query, page))];
 }
 
@@ -76,14 +82,15 @@ const membersCard = (group, hasTasks) => card("Members",
 /** @param {Query} query */
 export async function offsetsPage(query) {
   const page = await get("offsets", { group: query.group, skip: query.skip });
-  const { name, type, state, members, partitions_unavailable: unavailable, partitions_uncommitted: uncommitted } = page.group;
-  const largest = Math.max(...page.items.map((item) => item.lag));
+  const { name, type, state, members, partitions_unavailable: unavailable, partitions_unknown: unknown } = page.group;
+  const uncommitted = unknown - unavailable;
+  const largest = Math.max(...page.items.map((item) => item.lag ?? 0));
   return [
     html("h1", {}, name),
     stats({ Protocol: type, State: stateBadge(state), Members: count(members), Partitions: count(page.total + unavailable), Lag: lagText(page.group) }),
     warning(unavailable > 0 && `The offsets and the lag leave out ${count(unavailable)} unavailable ${unavailable > 1 ? "partitions" : "partition"}.`),
     notice(uncommitted > 0
-      && `The lag leaves out ${count(uncommitted)} ${uncommitted > 1 ? "partitions" : "partition"} without ${type === "share" ? "a start" : "a committed"} offset.`),
+      && `The lag leaves out ${count(uncommitted)} ${uncommitted > 1 ? "partitions" : "partition"} without a valid ${type === "share" ? "start" : "committed"} offset.`),
     page.classic && classicMembersCard(page.classic),
     ...(page.reconciliation ? [membersCard(page.reconciliation, type === "streams")] : []),
     card(type === "share" ? "Start offsets" : "Committed offsets", "Select an offset to see the records that follow it.",
@@ -92,8 +99,8 @@ export async function offsetsPage(query) {
         ["Partition", (item) => String(item.partition), "number"],
         [type === "share" ? "Start" : "Committed", ({ topic, partition, committed_offset: offset }) => link("records", { topic, partition, offset }, count(offset)), "number"],
         ["High watermark", (item) => count(item.high_watermark), "number"],
-        ["Lag", (item) => count(item.lag), "number"],
-        ["Relative lag", (item) => bar(largest, [{ value: item.lag, background: colour(item.topic, item.partition) }])],
+        ["Lag", (item) => (item.lag === null ? "unknown" : count(item.lag)), "number"],
+        ["Relative lag", (item) => item.lag !== null && bar(largest, [{ value: item.lag, background: colour(item.topic, item.partition) }])],
       ], unavailable > 0 ? "None of this group's partitions is available." : "This group has not committed any offsets."),
       pager("offsets", query, page)),
   ];

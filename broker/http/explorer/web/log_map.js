@@ -1,10 +1,12 @@
-// Draws consecutive CommitLog entries as rows, and below them the ConsumeQueues that point into the last row.
+// Draws CommitLog entries as rows, and below them the ConsumeQueues that point into the last row.
 
 import { svg } from "./components.js";
 import { count, offsets, size } from "./format.js";
-import { BLOCK_GAP, BLOCK_WIDTH_MIN, LEFT, ROW_HEIGHT, WIDTH, block, byName, fate, fill, owner, shortened } from "./map.js";
+import { byName, fittingLabel } from "./labels.js";
+import { BLOCK_GAP, BLOCK_WIDTH_MIN, LEFT, ROW_HEIGHT, WIDTH, block, fate, fill, isRetained, owner } from "./map.js";
 
 /** @import { Entry } from "./api.js" */
+/** @import { Labels } from "./labels.js" */
 /** @import { Layer } from "./map.js" */
 /** @typedef {{entry: Entry, x: number, width: number}} Block */
 
@@ -14,6 +16,7 @@ const QUEUES_MAX = 8;
 // In units of the view box.
 const POINTER_HEIGHT = 96;
 const QUEUE_HEIGHT = 68;
+const FOLD_WIDTH = 4;
 
 /** @param {Entry} entry */
 function describe(entry) {
@@ -27,8 +30,8 @@ function describe(entry) {
  * @param {Entry} entry
  * @param {{x: number, y: number, width: number, height: number}} box
  */
-function rectangle(entry, box) {
-  const node = block(entry, describe(entry), box);
+function rectangle(entry, box, label = "") {
+  const node = block(entry, describe(entry), box, label);
   node.setAttribute("data-position", String(entry.position));
   return node;
 }
@@ -36,15 +39,17 @@ function rectangle(entry, box) {
 /**
  * Spreads entries over one row by size. Control entries get the minimum, because a filler can span most of a file.
  * @param {Entry[]} entries
+ * @param {Map<Entry, number>} folds
  * @returns {Block[]}
  */
-function layOut(entries) {
+function layOut(entries, folds) {
   const weights = entries.map((entry) => (entry.type === "batch" ? entry.size_bytes : 1));
-  const scale = (WIDTH - LEFT - entries.length * BLOCK_WIDTH_MIN) / weights.reduce((sum, weight) => sum + weight);
+  const fixed = entries.length * BLOCK_WIDTH_MIN + entries.filter((entry) => folds.has(entry)).length * FOLD_WIDTH;
+  const scale = (WIDTH - LEFT - fixed) / weights.reduce((sum, weight) => sum + weight);
   let end = LEFT;
   return entries.map((entry, index) => {
-    const x = end;
-    end += BLOCK_WIDTH_MIN + weights[index] * scale;
+    const x = end + (folds.has(entry) ? FOLD_WIDTH : 0);
+    end = x + BLOCK_WIDTH_MIN + weights[index] * scale;
     return { entry, x, width: end - x - BLOCK_GAP };
   });
 }
@@ -52,8 +57,9 @@ function layOut(entries) {
 /**
  * @param {Block[]} blocks The entries of one partition.
  * @param {{x: number, y: number, width: number}} box
+ * @param {Labels} labels
  */
-function drawQueue(blocks, { x, y, width }) {
+function drawQueue(blocks, { x, y, width }, labels) {
   const first = blocks[0].entry;
   const name = owner(first);
   const step = Math.min(16, (width - 16) / blocks.length);
@@ -67,7 +73,7 @@ function drawQueue(blocks, { x, y, width }) {
   });
   const box = svg("g", { "data-owner": name }, svg("title", {}, name),
     svg("rect", { class: "queue", x, y, width, height: QUEUE_HEIGHT, rx: 6 }),
-    svg("text", { class: "name", x: x + 8, y: y + 42 }, shortened(name)),
+    svg("text", { class: "name", x: x + 8, y: y + 42 }, fittingLabel(labels, first, width - 8)),
     svg("text", { x: x + 8, y: y + 58 }, `offset ${count(first.base_offset)}`));
   return [box, ...units];
 }
@@ -76,32 +82,62 @@ function drawQueue(blocks, { x, y, width }) {
  * Draws the most recently written queues of a row's live entries.
  * @param {Block[]} row
  * @param {number} y
+ * @param {Labels} labels
  */
-function drawQueues(row, y) {
+function drawQueues(row, y, labels) {
   const names = [...new Set(row.map(({ entry }) => owner(entry)).reverse())];
   const shown = names.slice(0, QUEUES_MAX).sort(byName);
   const step = (WIDTH - LEFT + 7) / shown.length;
   return [
     svg("text", { class: "name", x: 0, y: y + 30 }, "ConsumeQueues"),
     svg("text", { x: 0, y: y + 46 }, `${shown.length} of ${names.length} in this row`),
-    ...shown.flatMap((name, index) => drawQueue(row.filter(({ entry }) => owner(entry) === name), { x: LEFT + index * step, y, width: step - 8 })),
+    ...shown.flatMap((name, index) => drawQueue(row.filter(({ entry }) => owner(entry) === name), { x: LEFT + index * step, y, width: step - 8 }, labels)),
   ];
 }
 
 /**
+ * The entries that follow a part of the log which is not shown, each with the position at which that part begins.
+ * @param {Entry[]} entries
+ */
+function foldsOf(entries) {
+  const ends = entries.map((entry) => entry.position + entry.size_bytes);
+  return new Map(entries.flatMap((entry, index) => (index > 0 && ends[index - 1] < entry.position ? [/** @type {const} */ ([entry, ends[index - 1]])] : [])));
+}
+
+/**
+ * @param {Block[]} row
+ * @param {number} y
+ * @param {Map<Entry, number>} folds
+ * @param {Labels} labels
+ */
+function drawEntries(row, y, folds, labels) {
+  const height = ROW_HEIGHT - 4;
+  return row.flatMap(({ entry, x, width }) => {
+    const node = rectangle(entry, { x, y, width, height }, isRetained(entry) ? fittingLabel(labels, entry, width) : "");
+    const begin = folds.get(entry);
+    if (begin === undefined) return [node];
+    const title = svg("title", {}, `Folded: other entries from position ${count(begin)} to ${count(entry.position)}`);
+    return [svg("rect", { class: "fold", x: x - FOLD_WIDTH, y: y + 4, width: FOLD_WIDTH - BLOCK_GAP, height: height - 8 }, title), node];
+  });
+}
+
+/**
  * @param {Entry[]} entries At least one, in log order.
+ * @param {Labels} labels
+ * @param {boolean} isFiltered Whether other entries may lie between them.
  * @returns {Layer}
  */
-export function logLayer(entries) {
+export function logLayer(entries, labels, isFiltered) {
+  const folds = foldsOf(isFiltered ? entries : []);
   const rowCount = Math.ceil(entries.length / ROW_ENTRIES);
   const perRow = Math.ceil(entries.length / rowCount);
-  const rows = Array.from({ length: rowCount }, (_, index) => layOut(entries.slice(index * perRow, (index + 1) * perRow)));
+  const rows = Array.from({ length: rowCount }, (_, index) => layOut(entries.slice(index * perRow, (index + 1) * perRow), folds));
   const nodes = rows.flatMap((row, index) => [
     svg("text", { x: 0, y: index * ROW_HEIGHT + 15 }, count(row[0].entry.position)),
-    ...row.map(({ entry, x, width }) => rectangle(entry, { x, y: index * ROW_HEIGHT, width, height: ROW_HEIGHT - 4 })),
+    ...drawEntries(row, index * ROW_HEIGHT, folds, labels),
   ]);
   const queued = rows[rowCount - 1].filter(({ entry }) => entry.live);
   if (queued.length === 0) return { nodes, height: rowCount * ROW_HEIGHT };
   const queuesTop = rowCount * ROW_HEIGHT + POINTER_HEIGHT;
-  return { nodes: [...nodes, ...drawQueues(queued, queuesTop)], height: queuesTop + QUEUE_HEIGHT };
+  return { nodes: [...nodes, ...drawQueues(queued, queuesTop, labels)], height: queuesTop + QUEUE_HEIGHT };
 }

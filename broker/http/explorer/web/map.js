@@ -8,12 +8,10 @@ import { colour } from "./format.js";
 
 // In units of the view box.
 export const WIDTH = 1200;
-export const LEFT = 112;
+export const LEFT = 128;
 export const ROW_HEIGHT = 26;
 export const BLOCK_WIDTH_MIN = 5;
 export const BLOCK_GAP = 1.5;
-
-const NAME_LENGTH_MAX = 15;
 
 /** @param {Drawn} item */
 export const isRetained = (item) => item.live || item.relocated;
@@ -30,22 +28,17 @@ export function fate(item) {
   return item.relocated ? " (relocated to a segment)" : " (deleted)";
 }
 
-/** Shortens a partition's name in the middle, so that its number stays. @param {string} name */
-export const shortened = (name) => (name.length > NAME_LENGTH_MAX ? `${name.slice(0, NAME_LENGTH_MAX - 7)}…${name.slice(-6)}` : name);
-
-/** @type {(a: string, b: string) => number} */
-export const byName = (a, b) => a.localeCompare(b, "en", { numeric: true });
-
 /**
  * A rectangle that links to the batch's last record, which is the last to be deleted.
  * @param {Drawn} item
  * @param {string} description
  * @param {{x: number, y: number, width: number, height: number}} box
  */
-export function block(item, description, box) {
+export function block(item, description, box, label = "") {
   const { topic, partition } = item;
   const node = svg("a", { "data-owner": owner(item) },
-    svg("title", {}, description), svg("rect", { ...box, rx: 2, fill: fill(item), stroke: item.relocated ? fill(item) : "none" }));
+    svg("title", {}, description), svg("rect", { ...box, rx: 2, fill: fill(item), stroke: item.relocated ? fill(item) : "none" }),
+    label && svg("text", { class: "label", x: box.x + box.width / 2, y: box.y + box.height / 2 + 4 }, label));
   node.classList.toggle("relocated", item.relocated);
   if (isRetained(item) && topic && isReadable(topic)) node.setAttribute("href", address("trace", { topic, partition, offset: item.end_offset - 1 }));
   return node;

@@ -2,9 +2,11 @@
 
 import { svg } from "./components.js";
 import { count, offsets, size } from "./format.js";
-import { BLOCK_GAP, BLOCK_WIDTH_MIN, LEFT, ROW_HEIGHT, WIDTH, block, byName, fate, shortened } from "./map.js";
+import { byName, fittingLabel } from "./labels.js";
+import { BLOCK_GAP, BLOCK_WIDTH_MIN, LEFT, ROW_HEIGHT, WIDTH, block, fate } from "./map.js";
 
 /** @import { MappedPartition, SegmentBatch } from "./api.js" */
+/** @import { Labels } from "./labels.js" */
 /** @import { Layer } from "./map.js" */
 
 // In units of the view box.
@@ -48,11 +50,12 @@ function drawFile(row, batches, { x, y, scale }) {
  * @param {MappedPartition} row
  * @param {number} y
  * @param {number} scale
+ * @param {Labels} labels
  */
-function drawRow(row, y, scale) {
+function drawRow(row, y, scale, labels) {
   const { batches, error } = row;
   const name = nameOf(row);
-  const nodes = [svg("text", { class: "name", "data-owner": name, x: 0, y: y + 15 }, svg("title", {}, name), shortened(name))];
+  const nodes = [svg("text", { class: "name", "data-owner": name, x: 0, y: y + 15 }, svg("title", {}, name), fittingLabel(labels, row, LEFT))];
   let x = LEFT;
   for (const file of filesOf(row)) {
     const drawn = drawFile(row, file, { x, y, scale });
@@ -67,12 +70,13 @@ function drawRow(row, y, scale) {
 /**
  * All rows have one scale, so a longer row has more bytes.
  * @param {MappedPartition[]} partitions
+ * @param {Labels} labels
  * @returns {Layer}
  */
-export function segmentLayer(partitions) {
+export function segmentLayer(partitions, labels) {
   const rows = [...partitions].sort((a, b) => byName(nameOf(a), nameOf(b)));
   const scale = Math.min(...rows.map(fittingScale));
-  return { nodes: rows.flatMap((row, index) => drawRow(row, index * ROW_HEIGHT, scale)), height: rows.length * ROW_HEIGHT };
+  return { nodes: rows.flatMap((row, index) => drawRow(row, index * ROW_HEIGHT, scale, labels)), height: rows.length * ROW_HEIGHT };
 }
 
 /**

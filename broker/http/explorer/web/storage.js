@@ -1,30 +1,45 @@
-// The storage page: a map of the broker's design, the CommitLog's files, and the partitions that have segments.
+// The storage page: a map of the broker's layout, the CommitLog's files, and the partitions that have segments.
 
 import { get } from "./api.js";
-import { address, badge, bar, button, card, code, empty, html, isReadable, link, pager, stateBadge, stats, swatch, table, topicLink } from "./components.js";
+import { address, badge, bar, button, card, code, empty, html, link, pager, stateBadge, stats, table, topicLink } from "./components.js";
 import { colour, count, offsets, size } from "./format.js";
+import { labelsOf } from "./labels.js";
 import { ROW_ENTRIES, logLayer } from "./log_map.js";
 import { isRetained, storageMap } from "./map.js";
+import { legend, mapControls, mapFilter } from "./map_controls.js";
 import { segmentHeading, segmentLayer } from "./segment_map.js";
 
 /** @import { Broker, Partition, Query, SegmentMap } from "./api.js" */
 /** @import { Drawn } from "./map.js" */
 
-const LEGEND_TOPICS_MAX = 10;
-const DESIGN_NAMES = { "shared-log": "Shared log", "log-per-partition": "Log per partition", hybrid: "Hybrid" };
-const BLOCK_HINT = "Each block is a batch; select one to follow it to its record.";
+const LAYOUT_NAMES = { "shared-log": "Shared log", "log-per-partition": "Log per partition", hybrid: "Hybrid" };
+const BLOCK_HINT = "Each block is a batch; select one to see its record.";
 
 /** The log has fewer rows above segments, so that both fit on the screen. */
 const LOG_ROWS = { alone: 5, aboveSegments: 3 };
 
-/** @param {Drawn[]} items */
-function legend(items) {
-  const topics = [...new Set(items.flatMap((item) => (isRetained(item) && item.topic ? [item.topic] : [])))].sort();
-  return html("div", { class: "legend" },
-    ...topics.slice(0, LEGEND_TOPICS_MAX).map((topic) => (isReadable(topic) ? topicLink(topic) : html("span", {}, swatch(colour(topic)), topic))),
-    topics.length > LEGEND_TOPICS_MAX && html("span", {}, `${topics.length - LEGEND_TOPICS_MAX} more topics`),
-    items.some((item) => !isRetained(item)) && html("span", { class: "muted" }, swatch("var(--line)"), "control or deleted"),
-    items.some((item) => item.relocated) && html("span", { class: "muted" }, "filled: live; outlined: relocated to a segment"));
+/**
+ * @param {Drawn[]} items
+ * @param {SegmentMap} segments
+ */
+const mapLabels = (items, segments) => labelsOf([...items.filter(isRetained), ...segments.items].flatMap(({ topic }) => topic ?? []));
+
+/** What an empty map says. @param {Query} query */
+function nothingToDraw(query) {
+  if (query.topic) return "This broker stores no records of the chosen topics here.";
+  return "This broker stores no records yet. Write some with any Kafka client, or with braid topic produce.";
+}
+
+/**
+ * A card whose heading has the map's controls beside it.
+ * @param {Query} query
+ * @param {Parameters<typeof card>} content
+ */
+function mapCard(query, ...content) {
+  const node = card(...content);
+  const heading = html("div", {}, ...node.querySelectorAll(":scope > :is(h2, .hint)"));
+  node.prepend(html("div", { class: "map-head" }, heading, mapControls(query)));
+  return node;
 }
 
 /** @param {SegmentMap} segments */
@@ -41,31 +56,36 @@ const coverage = ({ items, total }) => `The newest batches of ${items.length} of
 async function logMapCard(query, broker) {
   const isHybrid = broker.design === "hybrid";
   const directory = shownDirectory(query, broker);
-  const segments = await get("segments/batches", { directory });
+  const filter = mapFilter(query);
+  const segments = await get("segments/batches", { directory, ...filter });
   const rows = segments.total > 0 ? LOG_ROWS.aboveSegments : LOG_ROWS.alone;
-  const { items, next } = await get("commitlog/entries", { directory, before: query.before, limit: rows * ROW_ENTRIES });
-  const layers = items.length > 0 ? [logLayer(items)] : [];
-  if (segments.total > 0) layers.push(segmentHeading(`Relocated records, in files of their own partition. ${coverage(segments)}`), segmentLayer(segments.items));
+  const { items, next } = await get("commitlog/entries", { directory, ...filter, before: query.before, limit: rows * ROW_ENTRIES });
+  const labels = mapLabels(items, segments);
+  const layers = items.length > 0 ? [logLayer(items, labels, Boolean(filter.topic) || filter.internal === "false")] : [];
+  if (segments.total > 0) layers.push(segmentHeading(`Relocated records, in files of their own partition. ${coverage(segments)}`), segmentLayer(segments.items, labels));
   else if (isHybrid) layers.push(segmentHeading("None yet. Small batches are relocated once the broker has written half of its write buffer (commitlog.tail.bytes)."));
   const title = isHybrid || segments.total > 0 ? "CommitLog and segments" : "CommitLog";
   const map = storageMap(title, layers);
   for (const node of map.querySelectorAll(`[data-position="${Number(query.selected)}"]`)) node.classList.add("selected");
   const hint = isHybrid ? "All partitions write to one log, and small batches are later relocated to segments." : "All partitions share one log, and one fsync.";
-  return card(title, `${hint} ${BLOCK_HINT}`,
-    items.length === 0 && empty("No entry starts in this part of the log."),
+  const isWholeLog = !next && !query.before && segments.total === 0;
+  return mapCard(query, title, `${hint} ${BLOCK_HINT}`,
+    items.length === 0 && empty(isWholeLog ? nothingToDraw(query) : "This part of the log has no entry to show."),
     layers.length > 0 && html("div", { class: "scroll" }, map),
-    html("div", { class: "row" }, legend([...items, ...batchesOf(segments)]),
+    html("div", { class: "row" }, legend(query, [...items, ...batchesOf(segments)], labels),
       next && button("storage", { ...query, ...next }, "Older"),
-      query.before && button("storage", { directory: query.directory }, "Newest")));
+      query.before && button("storage", { ...query, before: undefined, selected: undefined }, "Newest")));
 }
 
-async function partitionMapCard() {
-  const segments = await get("segments/batches");
+/** @param {Query} query */
+async function partitionMapCard(query) {
+  const segments = await get("segments/batches", mapFilter(query));
   const hint = `Each partition has its own log of segment files, and its own fsync. ${BLOCK_HINT}`;
-  if (segments.total === 0) return card("Partition logs", hint, empty("This broker stores no records yet."));
-  return card("Partition logs", hint,
-    html("div", { class: "scroll" }, storageMap("Partition logs", [segmentLayer(segments.items)])),
-    html("div", { class: "row" }, legend(batchesOf(segments)), html("span", { class: "muted" }, coverage(segments))));
+  if (segments.total === 0) return mapCard(query, "Partition logs", hint, empty(nothingToDraw(query)));
+  const labels = mapLabels([], segments);
+  return mapCard(query, "Partition logs", hint,
+    html("div", { class: "scroll" }, storageMap("Partition logs", [segmentLayer(segments.items, labels)])),
+    html("div", { class: "row" }, legend(query, batchesOf(segments), labels), html("span", { class: "muted" }, coverage(segments))));
 }
 
 /** @param {Query} query */
@@ -157,14 +177,14 @@ export async function storagePage(query, broker) {
   const topics = await get("topics", { limit: 1 });
   return [
     stats({
-      Design: DESIGN_NAMES[broker.design],
+      Layout: LAYOUT_NAMES[broker.design],
       Topics: count(broker.topics),
       Partitions: count(broker.partitions),
       [broker.clustered ? "Record data on this broker" : "Record data"]: size(topics.size_bytes),
       "Default flush mode": broker.flush_mode,
     }),
     broker.directories.length > 1 && directoriesCard(query, broker),
-    await (hasCommitLog ? logMapCard(query, broker) : partitionMapCard()),
+    await (hasCommitLog ? logMapCard(query, broker) : partitionMapCard(query)),
     hasCommitLog && await filesCard(query),
     await segmentsCard(query, hasCommitLog),
   ];

@@ -72,10 +72,10 @@ export async function topicsPage(query, broker) {
 
 /** @param {Query} query */
 async function consumersCard(query) {
-  const page = await get("groups", { topic: query.topic, skip: query.skip_groups, limit: 10 });
+  const page = await get("groups", { topic: query.topic, sort: "lag", skip: query.skip_groups, limit: 10 });
   const partial = coordinatorNotice(page, "groups");
   return card("Consumers", "Groups that subscribe to this topic or have offsets for it, with their lag on it.", partial,
-    groupsTable(page.items, partial ? "No listed group consumes this topic." : "No group consumes this topic.", true),
+    groupsTable(page.items, partial ? "No listed group consumes this topic." : "No group consumes this topic."),
     pager("partitions", query, page, "skip_groups"));
 }
 

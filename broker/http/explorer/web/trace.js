@@ -31,7 +31,7 @@ function commitLogSteps({ topic, directory, queue, entry, record }) {
       ])),
     card("CommitLog entry", "The unit's position selects a file and a byte in it.",
       facts({ Position: count(entry.position), File: code(entry.file), Byte: count(entry.file_position), Size: size(entry.size_bytes) }),
-      link("storage", { directory, before: entry.position + 1, selected: entry.position }, "Show on the map")),
+      link("storage", { directory, internal: topic.startsWith("__") ? "true" : undefined, before: entry.position + 1, selected: entry.position }, "Show on the map")),
   ];
 }
 
