@@ -213,14 +213,13 @@ class CleanRoot(unittest.TestCase):
     def inside(self, script):
         return output(*debian_root.command(self.root, f"cd /{self.project.relative_to(self.root)}; {script}", "tester", own_network=True))
 
-    def expect_in_time(self, heading, preparation, setting, passed):
+    def expect_in_time(self, name, preparation, commands, passed):
         output("chroot", self.root, "chown", "--recursive", "tester", f"/{self.project.relative_to(self.root)}")
         self.inside(f"for name in cc c++ gcc g++ clang; do if command -v $name; then exit 1; fi; done; {preparation}")
-        commands, = blocks(heading, "sh")
         begin = time.monotonic()
-        printed = self.inside(f"{setting}\n{commands}")
+        printed = self.inside(commands)
         seconds = time.monotonic() - begin
-        print(f"{heading}: {seconds:.1f} s from the installation to a passing test, at a load average of {os.getloadavg()[0]:.1f}", flush=True)
+        print(f"{name}: {seconds:.1f} s from the installation to a passing test, at a load average of {os.getloadavg()[0]:.1f}", flush=True)
         self.assertRegex(printed, passed)
         self.assertLess(seconds, SECONDS_MAX)
 
@@ -228,15 +227,15 @@ class CleanRoot(unittest.TestCase):
         wrap("wheel", self.packages, TARBALL)
         fetch(sys.executable, "-m", "pip", "download", "--python-version=3.11", "--only-binary=:all:", "--dest", self.project / "downloads", *PYTHON_CLIENT)
         (self.project / "test_orders.py").write_text(*blocks("Python", "python"))
-        self.expect_in_time("Python", "python3 -m venv venv", ". venv/bin/activate; export PIP_NO_INDEX=1 PIP_FIND_LINKS=downloads", " 1 passed in ")
+        commands, = blocks("Python", "sh")
+        self.expect_in_time("Python", "python3 -m venv venv", f". venv/bin/activate; export PIP_NO_INDEX=1 PIP_FIND_LINKS=downloads\n{commands}", " 1 passed ")
 
     def test_npm(self):
         wrap("npm", self.packages, TARBALL)
-        fetch("npm", "install", "--ignore-scripts", "--prefix", self.project / "downloads", "--cache", self.project / "cache", *NODE_CLIENT)
-        registry = output("npm", "config", "get", "registry").strip()
+        fetch("npm", "pack", *NODE_CLIENT, cwd=self.project)
         (self.project / "orders.test.mjs").write_text(*blocks("Node.js", "js"))
-        self.expect_in_time("Node.js", "rm -r downloads; echo {} >package.json",
-                            f"export npm_config_offline=true npm_config_cache=$PWD/cache npm_config_registry={registry}", r"pass 1\n")
+        commands = blocks("Node.js", "sh")[0].replace(" kafkajs\n", " ./kafkajs-*.tgz\n")
+        self.expect_in_time("Node.js", "echo {} >package.json", f"export npm_config_offline=true npm_config_cache=$PWD/cache\n{commands}", r"pass 1\n")
 
 
 if __name__ == "__main__":
