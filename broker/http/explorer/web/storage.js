@@ -68,9 +68,9 @@ async function logMapCard(query, broker) {
   const map = storageMap(title, layers);
   for (const node of map.querySelectorAll(`[data-position="${Number(query.selected)}"]`)) node.classList.add("selected");
   const hint = isHybrid ? "All partitions write to one log, and small batches are later relocated to segments." : "All partitions share one log, and one fsync.";
-  const isWholeLog = !next && !query.before && segments.total === 0;
+  const whyEmpty = segments.total > 0 ? "These records have been relocated from the CommitLog to segments. New ones appear here first." : nothingToDraw(query);
   return mapCard(query, title, `${hint} ${BLOCK_HINT}`,
-    items.length === 0 && empty(isWholeLog ? nothingToDraw(query) : "This part of the log has no entry to show."),
+    items.length === 0 && empty(next || query.before ? "This part of the log has no entry to show." : whyEmpty),
     layers.length > 0 && html("div", { class: "scroll" }, map),
     html("div", { class: "row" }, legend(query, [...items, ...batchesOf(segments)], labels),
       next && button("storage", { ...query, ...next }, "Older"),
