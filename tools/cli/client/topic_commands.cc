@@ -135,8 +135,7 @@ Outcome<> validate_topic_list(const ListTopicsOptions& options) {
   if (!options.is_regex) return {};
   for (const std::string& pattern : options.patterns) {
     const JavaRegex regex(pattern);
-    if (!regex.problem().empty())
-      return Failure{fmt::format("invalid regular expression {}: {}", excerpt(pattern), regex.problem())};
+    if (!regex.problem().empty()) return Failure{fmt::format("pattern {}: {}", excerpt(pattern), regex.problem())};
   }
   return {};
 }
