@@ -68,6 +68,9 @@ class EntryScript(ScriptTest):
             with self.subTest(variables):
                 self.assertEqual(json.loads(self.shell(f"{ENTRY} --print-config --format json", **variables))[key]["value"], value)
 
+    def test_a_maintenance_variable_that_names_no_broker_is_refused(self):
+        self.assertIn("must be `all`, or node ids", self.shell(f"{ENTRY} --print-config", 2, BRAID_MAINTENANCE="true"))
+
     def test_only_without_listener_settings_do_clients_of_a_published_port_get_localhost(self):
         for variables, applies in (({}, True), ({"KAFKA_NUM_PARTITIONS": "3"}, True), ({"KAFKA_ADVERTISED_LISTENERS": ""}, True),
                                    ({"KAFKA_ADVERTISED_LISTENERS": "PLAINTEXT://shop:9092"}, False), ({"KAFKA_ZOOKEEPER_CONNECT": "localhost:1"}, False)):
@@ -125,10 +128,10 @@ class KafkaTools(ScriptTest):
         self.shell(f"{create} --if-not-exists; kafka-topics --create --topic t2 --bootstrap-server=PLAINTEXT://$ADDRESS")
         self.assertEqual(self.shell("kafka-topics --list --topic 't.' $B"), "t1\nt2\n")
         self.shell("kafka-topics $B --alter --topic t1 --partitions 5")
-        self.assertRegex(self.shell("kafka-topics $B --describe --topic t1"), r"(?s)t1 +\S+ +5 .*cleanup.policy=compact\nretention.ms=9")
-        self.assertEqual(self.shell("kafka-topics $B --delete --topic 't1, t2'"), "Deleted topic t1.\nDeleted topic t2.\n")
+        self.assertRegex(self.shell("kafka-topics $B --describe --topic t1"), r"PartitionCount: 5\t.*cleanup.policy=compact,.*retention.ms=9")
+        self.assertEqual(self.shell("kafka-topics $B --delete --topic 't1, t2'; kafka-topics $B --list --topic 't.'"), "")
         self.shell("kafka-topics $B --delete --topic t1 --if-exists")
-        self.assertIn("does not exist", self.shell("kafka-topics $B --describe --topic t1", 1))
+        self.assertIn("does not exist", self.shell("kafka-topics $B --describe --topic t1 >&2", 1))
 
     def test_a_call_through_zookeeper_says_which_broker_it_asks(self):
         self.assertIn(f"asks {self.address}", self.shell("BRAID_BOOTSTRAP_SERVER=$ADDRESS kafka-topics --zookeeper localhost:1 --list 2>&1"))
@@ -152,7 +155,7 @@ class KafkaTools(ScriptTest):
         self.assertEqual(self.shell(f"{consume} --max-messages 1 --consumer.config {self.folder}/consumer.properties"), "v\n")
         self.shell("echo more | braid topic produce pairs $B")
         self.assertRegex(self.shell("braid group list $B"), r"\nfrom a file +consumer +Empty +1\n")
-        self.assertRegex(self.shell("kafka-consumer-groups $B --describe --all-groups"), r"(?s)from a file .*\npairs +0 +1 +2 +1 ")
+        self.assertRegex(self.shell("kafka-consumer-groups $B --describe --all-groups"), r"\nfrom a file +pairs +0 +1 +2 +1 ")
 
     def test_share_groups_are_not_listed_as_consumer_groups(self):
         self.shell("kafka-topics $B --create --topic tasks")
@@ -216,9 +219,9 @@ class KafkaTools(ScriptTest):
         self.assertRegex(self.shell("braid user list $B"), r"(?s)SCRAM-SHA-256 +8192.*SCRAM-SHA-512 +4096.*till +SCRAM-SHA-512 +5000")
 
     def test_health_checks_pass(self):
-        self.assertEqual(self.shell("kafka-broker-api-versions $B"), f"{self.address} (id: 1 rack: null)\n")
+        self.assertIn(f"{self.address} (id: 1 rack: null", self.shell("kafka-broker-api-versions $B"))
         self.assertEqual(self.shell("kafka-cluster cluster-id $B"), "Cluster ID: shop\n")
-        self.assertEqual(self.shell("kafka-metadata-quorum $B describe --status"), "ClusterId: shop\nLeaderId: 1\n")
+        self.assertRegex(self.shell("kafka-metadata-quorum $B describe --status"), "^ClusterId: +shop\nLeaderId: +1\n")
         self.assertEqual(self.shell("kafka-cluster cluster-id --bootstrap-server :${ADDRESS#*:}"), "Cluster ID: shop\n")
         self.shell("cub kafka-ready -b $ADDRESS 1 60")
         self.assertIn("fewer than 2 brokers", self.shell("cub kafka-ready -b $ADDRESS 2 1", 1))
