@@ -48,6 +48,7 @@ class Printing(Case):
         for option in ("--format-string", "--format", "-f"):
             self.assertEqual(self.braid(f"topic consume shown {option}", r"%t/%p@%o\t%T %k=%v %K,%V [%h] 100%%\n"),
                              f"shown/0@0\t{MARCH} k=50% 1,3 [a=b] 100%\nshown/0@1\t{MARCH} = -1,-1 [] 100%\n")
+        self.assertEqual(self.braid("topic consume shown -n 1 --fields key,value -f --separator=%"), "k%50%\n")
         self.assertEqual(self.braid("topic consume shown -n 1 --format=%d|%s --time-format iso"), "2025-03-01T12:30:00.250Z|50%")
         self.assertEqual(self.braid("topic consume shown -n 1 --fields topic,timestamp --time-format iso"), "shown\t2025-03-01T12:30:00.250Z\n")
         dated = self.braid("topic consume shown -n 1 --time-format iso --format json")

@@ -249,19 +249,23 @@ tests:
   - interval: 1m
     input_series:
       - series: braid_consumergroup_unknown_lag_partitions{job="braid", instance="b1", consumergroup="billing", topic="orders"}
-        values: 0+0x19 1+0x20
+        values: _x20 1+0x4 stale  # its only member is stuck, and leaves after max.poll.interval.ms
+      - series: braid_consumergroup_unknown_lag_partitions{job="braid", instance="b1", consumergroup="new", topic="orders"}
+        values: _x20 1 0+0x19
+      - series: kafka_consumergroup_members{job="braid", instance="b1", consumergroup="new"}
+        values: 1+0x40
       - series: braid_consumergroup_unknown_lag_partitions{job="braid", instance="b1", consumergroup="retired", topic="orders"}
         values: 1+0x40
       - series: braid_share_group_unknown_lag_partitions{job="braid", instance="b2", group="workers", topic="jobs"}
         values: 0+0x19 2+0x20
       - series: kafka_consumergroup_members{job="braid", instance="b1", consumergroup="billing"}
-        values: 1+0x24 0+0x4 1+0x10  # it crashes and starts again
+        values: 1+0x24 0+0x15
       - series: kafka_consumergroup_members{job="braid", instance="b1", consumergroup="retired"}
         values: 0+0x40
       - series: kafka_consumergroup_members{job="braid", instance="b1", consumergroup="workers"}
         values: 1+0x40
     alert_rule_test:
-      - {alertname: BraidLagUnknown, eval_time: 34m}
+      - {alertname: BraidLagUnknown, eval_time: 22m}
       - alertname: BraidLagUnknown
         eval_time: 35m
         exp_alerts:

@@ -127,6 +127,7 @@ class KafkaTools(ScriptTest):
         self.assertIn("already exists", self.shell(create, 1))
         self.shell(f"{create} --if-not-exists; kafka-topics --create --topic t2 --bootstrap-server=PLAINTEXT://$ADDRESS")
         self.assertEqual(self.shell("kafka-topics --list --topic 't.' $B"), "t1\nt2\n")
+        self.assertEqual(self.shell("script -qec \"kafka-topics --list --topic 't.' $B\" /dev/null").split(), ["t1", "t2"], "on a terminal")
         self.shell("kafka-topics $B --alter --topic t1 --partitions 5")
         self.assertRegex(self.shell("kafka-topics $B --describe --topic t1"), r"PartitionCount: 5\t.*cleanup.policy=compact,.*retention.ms=9")
         self.assertEqual(self.shell("kafka-topics $B --delete --topic 't1, t2'; kafka-topics $B --list --topic 't.'"), "")
@@ -144,6 +145,8 @@ class KafkaTools(ScriptTest):
         self.assertEqual(self.shell("kafka-console-consumer $B --topic seeds --from-beginning --max-messages 1 --property print.key=false"), "v\n")
         self.assertIn("readers", self.shell("kafka-consumer-groups $B --list").splitlines())
         self.assertIn("seeds", self.shell("kafka-consumer-groups $B --describe --group readers"))
+        self.shell("kafka-console-consumer $B --topic seeds --from-beginning --max-messages 1 --group $'red\\e[31m'")
+        self.assertNotIn("\x1b", self.shell("kafka-consumer-groups $B --list; kafka-consumer-groups $B --describe --all-groups"))
 
     def test_the_consumer_takes_a_separator_a_timeout_and_client_properties(self):
         self.shell("kafka-topics $B --create --topic pairs; echo k:v | braid topic produce pairs $B --key-separator :")

@@ -41,7 +41,9 @@ void rename_format_options(const CLI::App& command, std::vector<std::string>& wo
     const std::string name = option_name_in(words[i]);
     const CLI::Option* const option = find_visible_option(command, name);
     const bool is_alone = words[i] == name && i + 1 < words.size();
-    if ((name == "-f" || name == "--format") && is_alone && words[i + 1].find('%') != std::string::npos) {
+    const bool has_format = is_alone && words[i + 1].find('%') != std::string::npos &&
+                            find_visible_option(command, option_name_in(words[i + 1])) == nullptr;
+    if ((name == "-f" || name == "--format") && has_format) {
       words[i++] = own;
     } else if (name == "--format" && words[i].find('%') != std::string::npos) {
       words[i].replace(0, name.size(), own);

@@ -97,7 +97,10 @@ std::int64_t lag_rank(const json::object& summary) {
     return value != nullptr ? value->to_number<std::int64_t>(not_a_number) : 0;
   };
   if (number("lag") > 0) return number("lag");
-  if (number("partitions_unknown") > 0 || number("partitions_unavailable") > 0) return INT64_MAX;
+  const bool is_of_earlier_release = !summary.contains("partitions_unknown");
+  if (number(is_of_earlier_release ? "partitions_uncommitted" : "partitions_unknown") > 0 ||
+      number("partitions_unavailable") > 0)
+    return INT64_MAX;
   return number("topics") > 0 ? 0 : -1;
 }
 

@@ -129,7 +129,12 @@ Ranking rank_layouts(const Metric& metric, const Cells& cells) {
     return metric.better == Metric::Better::kHigher ? cells[column].median() : -cells[column].median();
   };
   const std::size_t best = std::ranges::max(ranking.winners, {}, quality);
-  if (!losers.empty()) ranking.verdict = judge(metric, cells, {best, std::ranges::max(losers, {}, quality)});
+  if (!losers.empty()) {
+    const std::size_t best_loser = std::ranges::max(losers, {}, quality);
+    // One lucky round must not put a layout among the winners whose median is worse than a loser's.
+    std::erase_if(ranking.winners, [&](std::size_t column) { return quality(column) < quality(best_loser); });
+    ranking.verdict = judge(metric, cells, {best, best_loser});
+  }
   ranking.verdict.winner = ranking.winners.size() > 1 ? kTie : kColumnNames[best];
   return ranking;
 }

@@ -63,6 +63,12 @@ TEST(Ranking, NamesTheBestLayoutsAndTheirLeadOverTheNext) {
   }
 }
 
+TEST(Verdict, OneLuckyRoundDoesNotMakeTheWorstCellAWinner) {
+  Cells values = cells({530, 530, 530}, {270, 270, 270});
+  values[kSharedLogColumn].samples = {94, 94, 500};
+  EXPECT_EQ(rank_layouts(metric_of("bulk_rate"), values).text(), "hybrid 2.0×");
+}
+
 TEST(Verdict, CallsNoiseATie) {
   EXPECT_EQ(rate_verdict(cells({9, 30, 31}, {9, 10, 12})), "tie") << "one round has no lead";
   EXPECT_EQ(rate_verdict(cells({109, 109, 109}, {100, 100, 100})), "tie");

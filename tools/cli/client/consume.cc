@@ -342,7 +342,7 @@ class Consumption {
       if (polled.has_value()) polled = poll();
       TRY_DO(printer_.flush());
       for (ConsumedTopic& topic : topics_) TRY_DO(commit(topic));
-      if (printer_.count() > count) active_at_ = client::seconds_now();
+      if (printer_.count() > count || !is_idle_) active_at_ = client::seconds_now();
       if (client::interrupt_signal() != 0) return {};
       if (polled.has_error()) return polled;
       if (is_finished() || (printer_.count() == count && has_timed_out())) return {};

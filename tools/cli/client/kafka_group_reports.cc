@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "broker/client/groups.h"
+#include "protocol/base/printable.h"
 #include "tools/cli/client/group_lags.h"
 
 namespace braid::broker {
@@ -55,8 +56,10 @@ std::string kafka_group_table(const std::string& group, const GroupProgress& pro
   if (rows.size() == 1) return {};
   constexpr std::array<std::size_t, 4> kGrowingColumns{0, 1, 6, 7};
   std::array<std::size_t, 9> widths{15, 15, 10, 15, 15, 15, 15, 15, 0};
-  for (const KafkaGroupRow& row : rows)
+  for (KafkaGroupRow& row : rows) {
+    for (std::string& cell : row) cell = protocol::printable(cell);
     for (const std::size_t column : kGrowingColumns) widths[column] = std::max(widths[column], row[column].size());
+  }
   std::string text = "\n";
   for (KafkaGroupRow& row : rows) {
     for (std::size_t column = 0; column < row.size(); ++column) {
@@ -68,10 +71,11 @@ std::string kafka_group_table(const std::string& group, const GroupProgress& pro
 }
 
 void print_kafka_group_state(const client::GroupSummary& group) {
+  const std::string name = protocol::printable(group.id);
   if (group.state == "Empty") {
-    std::fputs(fmt::format("\nConsumer group '{}' has no active members.\n", group.id).c_str(), stderr);
+    std::fputs(fmt::format("\nConsumer group '{}' has no active members.\n", name).c_str(), stderr);
   } else if (group.state != "Stable") {
-    std::fputs(fmt::format("\nWarning: Consumer group '{}' is rebalancing.\n", group.id).c_str(), stderr);
+    std::fputs(fmt::format("\nWarning: Consumer group '{}' is rebalancing.\n", name).c_str(), stderr);
   }
 }
 
@@ -80,7 +84,7 @@ void print_kafka_group_state(const client::GroupSummary& group) {
 Outcome<> report_kafka_group_names(ClientSession& session, const KafkaReportOptions& /*options*/) {
   TRY(const std::set<std::string> names, list_kafka_consumer_groups(session));
   std::string text;
-  for (const std::string& name : names) text.append(name).append("\n");
+  for (const std::string& name : names) text.append(protocol::printable(name)).append("\n");
   return write_output(text);
 }
 

@@ -8,7 +8,7 @@
 
 // What the scripts of Apache Kafka 4.4 print, for their stand-ins in the container image. Other scripts parse this
 // text, so compat-tests/installation/kafka_output_test.py compares it with the originals. Where Kafka's order is that
-// of a hash table, this one is sorted.
+// of a hash table, this one is sorted. Control characters are escaped.
 namespace braid::broker {
 
 struct KafkaReportOptions {

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <utility>
 
+#include "protocol/base/printable.h"
 #include "protocol/messages/32_describe_configs.h"
 #include "protocol/messages/46_list_partition_reassignments.h"
 #include "protocol/messages/75_describe_topic_partitions.h"
@@ -118,11 +119,11 @@ Outcome<std::string> load_kafka_config_lines(ClientSession& session, client::Con
     for (const auto& each : config.synonyms)
       synonyms += fmt::format("{}{}:{}={}", synonyms.empty() ? "" : ", ", kafka_source_name(each.source), each.name,
                               each.value.value_or("null"));
-    lines[config.name] = fmt::format("  {}={} sensitive={} synonyms={{{}}}\n", config.name,
-                                     config.value.value_or("null"), config.is_sensitive, synonyms);
+    lines[config.name] = fmt::format("  {}={} sensitive={} synonyms={{{}}}", config.name, config.value.value_or("null"),
+                                     config.is_sensitive, synonyms);
   }
   std::string text;
-  for (const auto& [key, line] : lines) text += line;
+  for (const auto& [key, line] : lines) text.append(protocol::printable(line)).append("\n");
   return text;
 }
 
@@ -150,9 +151,9 @@ Outcome<> report_kafka_topics(ClientSession& session, const KafkaReportOptions& 
     for (const auto& [key, config] : configs)
       if (config.origin != client::ConfigOrigin::kDefault)
         settings += fmt::format("{}{}={}", settings.empty() ? "" : ",", key, config.value.value_or("null"));
-    std::string text =
-        fmt::format("Topic: {}\tTopicId: {}\tPartitionCount: {}\tReplicationFactor: {}\tConfigs: {}\n", name,
-                    to_text(topic.id), topic.partitions.size(), topic.replication_factor, settings);
+    std::string text = fmt::format("Topic: {}\tTopicId: {}\tPartitionCount: {}\tReplicationFactor: {}\tConfigs: {}\n",
+                                   name, to_text(topic.id), topic.partitions.size(), topic.replication_factor,
+                                   protocol::printable(settings));
     for (const auto& [index, line] : topic.partitions) text += line;
     TRY_DO(write_output(text));
   }

@@ -38,7 +38,7 @@
  * @typedef {{topic: string, directory: number | null, queue?: QueueStep, entry?: EntryStep, index?: IndexStep, segment?: Segment & {file_position: number},
  *   remote?: {folder: string}, batch: Batch, record: KafkaRecord}} Trace
  * @typedef {{name: string, state: string, type: string, members: number, topics: number, lag: number | null, partitions_unavailable: number,
- *   partitions_uncommitted: number, partitions_unknown: number}} Group
+ *   partitions_uncommitted: number, partitions_unknown?: number}} Group
  * @typedef {{id: string, client_id: string, type: string, epoch: number, assigned: number, revoking: number, target: number,
  *   standby?: number}} GroupMember
  * @typedef {{group_epoch: number, assignment_epoch: number, assignor: string, members: GroupMember[], status?: string}} Reconciliation

@@ -11,7 +11,8 @@ import { colour, count, partitionList } from "./format.js";
 export const groupsForm = (query) => form("groups", query, "Filter", [["filter", "Group name contains"]]);
 
 /** @param {Group} group */
-function lagText({ lag, partitions_unknown: unknown, partitions_unavailable: unavailable }) {
+function lagText({ lag, partitions_unknown, partitions_uncommitted, partitions_unavailable: unavailable }) {
+  const unknown = partitions_unknown ?? partitions_uncommitted; // a coordinator of 0.5.0 reports only the second
   if (!unknown && !unavailable) return lag === null ? "no offsets" : count(lag);
   const text = lag ? `at least ${count(lag)}` : "unknown";
   return unavailable > 0 || !lag ? html("span", { class: "warning" }, text) : text;

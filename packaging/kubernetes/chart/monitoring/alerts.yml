@@ -132,7 +132,9 @@ groups:
           sum by (namespace, job, consumergroup, topic) (braid_consumergroup_unknown_lag_partitions{job="braid"}
           or label_replace(braid_share_group_unknown_lag_partitions{job="braid"}, "consumergroup", "$1", "group", "(.*)")) > 0
           and on (namespace, job, consumergroup) max_over_time(kafka_consumergroup_members{job="braid"}[10m]) > 0
-        for: 15m
+        # By default, a stuck member leaves its group after five minutes, and the series ends.
+        for: 3m
+        keep_firing_for: 15m
         labels: {severity: warning}
         annotations:
           summary: "The lag of group {{ $labels.consumergroup }} on {{ $labels.topic }} is unknown, so a member may be stuck on its first record. `braid group describe` gives the cause."
