@@ -12,7 +12,6 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/runtime/thread_plan.h"
 #include "broker/security/sasl/authentication.h"
-#include "broker/security_startup.h"
 #include "storage/relocation/catalog_check.h"
 
 namespace braid::broker {
@@ -45,7 +44,8 @@ ClusterMember::ClusterMember(NodeParts& parts, std::function<void()> superseded)
                    parts.peers, parts.node.facts.node_id, &files_of(parts.stores.metadata_store())),
       service_(parts.lane, parts.metadata, parts.node.authentication.etcd_tls(), std::move(superseded)),
       logins_(parts.lane.loop(), parts.peers, parts.lane.clock(), parts.node.facts.node_id,
-              parts.node.authentication.find(parts.peers.listener_name()) != nullptr) {
+              parts.node.authentication.find(parts.peers.listener_name()) != nullptr),
+      credential_(parts.node.authentication, parts.metadata) {
   parts.directories.on_store_opened([this](HostedStore& store) {
     replication_.damage_watch().observe(*store.parts().relocation, store.parts().directory->lost_synced_data);
   });
@@ -73,13 +73,13 @@ asio::awaitable<std::string> ClusterMember::register_broker() {
     endpoints.push_back({address.listener, address.host, address.port});
   // The peers should know the credential when they see the registration. While another process has this node id, its
   // credential must stay until this one has replaced it.
-  std::string problem;
-  if (!parts_.metadata.image()->cluster->status(parts_.node.facts.node_id).alive)
-    problem = co_await store_broker_credential(parts_.node.authentication, parts_.metadata);
+  std::string problem = credential_.check_rights(parts_.node.authorizer);
+  if (problem.empty() && !parts_.metadata.image()->cluster->status(parts_.node.facts.node_id).alive)
+    problem = co_await credential_.store();
   if (!problem.empty()) co_return problem;
   auto registering = service_.register_broker(std::move(endpoints), common_clean_shutdown_epoch(parts_.stores));
   problem = co_await std::move(registering);
-  if (problem.empty()) problem = co_await store_broker_credential(parts_.node.authentication, parts_.metadata);
+  if (problem.empty()) problem = co_await credential_.store();
   co_return problem;
 }
 
@@ -99,6 +99,7 @@ void ClusterMember::start(EventLoops& loops, std::function<void(bool)> set_servi
     replication_.report_full(parts_.directories.full_stores());
     notify(!service_.has_withdrawn());
     replication_.report_membership();
+    keep_credential_stored();
     logins_.update(*parts_.metadata.image()->cluster);
     const ReplicatorHealth& health = replication_.health();
     service_.report_impaired(health.is_impaired);
@@ -106,6 +107,15 @@ void ClusterMember::start(EventLoops& loops, std::function<void(bool)> set_servi
   });
   // With a block of ids in hand, new idempotent producers can start while etcd is down.
   asio::co_spawn(loops.first(), parts_.producer_ids.reserve_block(), asio::detached);
+}
+
+/// The feature level may have risen, or a process that failed to replace this one may have stored its own credential.
+void ClusterMember::keep_credential_stored() {
+  if (!credential_.is_due()) return;
+  const BrokerStatus own = parts_.metadata.image()->cluster->status(parts_.node.facts.node_id);
+  // The metadata log reports the cause of a failure, and the next call tries again.
+  if (own.alive && own.epoch == service_.epoch())
+    asio::co_spawn(parts_.lane.loop(), credential_.store(), asio::detached);
 }
 
 void ClusterMember::report_disk() {

@@ -14,6 +14,7 @@
 #include "broker/peer/login_check.h"
 #include "broker/replication/service/replication_service.h"
 #include "broker/runtime/event_loops.h"
+#include "broker/security_startup.h"
 
 namespace braid::broker {
 
@@ -50,11 +51,13 @@ class ClusterMember {
 
  private:
   void report_disk();
+  void keep_credential_stored();
 
   NodeParts& parts_;
   ReplicationService replication_;
   ClusterService service_;
   LoginCheck logins_;
+  BrokerCredential credential_;
   std::uint64_t reconnect_count_ = 0;
 };
 

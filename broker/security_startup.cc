@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "broker/cluster/model/cluster_image.h"
 #include "broker/logging/log.h"
 #include "broker/metadata/security_image.h"
 #include "broker/security/delegation/token_rules.h"
@@ -146,21 +147,41 @@ boost::asio::awaitable<std::string> start_authentication(Authentication& authent
   co_return std::string();
 }
 
-boost::asio::awaitable<std::string> store_broker_credential(const Authentication& authentication,
-                                                            MetadataLog& metadata) {
+BrokerCredential::BrokerCredential(const Authentication& authentication, MetadataLog& metadata) : metadata_(metadata) {
   const SaslClientCredentials* const own = authentication.inter_broker_security().sasl.get();
   const auto mechanism = own == nullptr ? std::nullopt : as_scram(own->mechanism);
-  if (!mechanism || !is_broker_login(own->user)) co_return std::string();
+  if (!mechanism || !is_broker_login(own->user)) return;
   const ScramCredential plain = broker_credential_without_keys(own->user);
   const protocol::Bytes salted = salt_password(*mechanism, own->password, plain.salt, plain.iterations);
   const ScramCredential keys = scram_credential_from_salted(*mechanism, salted, plain.salt, plain.iterations);
-  const std::string key = broker_credential_key(own->user, *mechanism);
-  const std::string value = sasl_base64(keys.stored_key).append(",").append(sasl_base64(keys.server_key));
-  if (stored_scram_value(*metadata.image(), key) == value) co_return std::string();
-  DecideMetadata decide = [&key, &value] {
-    return MetadataDecision{record_of_config(ConfigResource::kBroker, kScramResource, key, value)};
+  key_ = broker_credential_key(own->user, *mechanism);
+  value_ = sasl_base64(keys.stored_key).append(",").append(sasl_base64(keys.server_key));
+}
+
+// Peers without the key accept the JAAS user, so a rolling restart would notice only when no two brokers replicate.
+std::string BrokerCredential::check_rights(Authorizer& authorizer) const {
+  if (key_.empty() || !authorizer.enabled()) return {};
+  const std::string principal = std::string("User:").append(kBrokerUser);
+  Permissions permissions;
+  authorizer.refresh(permissions, metadata_.image()->security->acls, principal, "", "startup");
+  if (permissions.allows(AclOperation::kClusterAction, kClusterResource)) return {};
+  return std::string(kBrokerUserKey).append(" needs ").append(principal).append(" in super.users");
+}
+
+bool BrokerCredential::is_due() const {
+  if (key_.empty() || is_storing_) return false;
+  const auto image = metadata_.image();
+  return image->cluster->has_feature(FeatureLevel::kBrokerUser) && stored_scram_value(*image, key_) != value_;
+}
+
+boost::asio::awaitable<std::string> BrokerCredential::store() {
+  if (!is_due()) co_return std::string();
+  DecideMetadata decide = [this] {
+    return MetadataDecision{record_of_config(ConfigResource::kBroker, kScramResource, key_, value_)};
   };
-  const protocol::Result<void> stored = co_await metadata.commit(std::move(decide));
+  is_storing_ = true;
+  const protocol::Result<void> stored = co_await metadata_.commit(std::move(decide));
+  is_storing_ = false;
   if (stored.has_value()) co_return std::string();
   co_return std::string("cannot store this broker's SCRAM credential: ").append(stored.error().message());
 }

@@ -64,6 +64,7 @@ boost::asio::awaitable<void> LoginCheck::log_in(BrokerId id, BrokerEpoch epoch, 
   peer.next_login = opened.has_value() ? protocol::Instant::max() : clock_.now() + kLoginCheckRetry;
   if (opened.has_value()) {
     peer.verdict = Verdict::kAccepted;
+    is_blamed_ = false;
   } else if (is_refused_login(opened.error())) {
     note_refusal(id, opened.error().message());
   } else if (peer.verdict == Verdict::kPending) {
@@ -72,6 +73,7 @@ boost::asio::awaitable<void> LoginCheck::log_in(BrokerId id, BrokerEpoch epoch, 
 }
 
 void LoginCheck::note_refusal(BrokerId id, const std::string& cause) {
+  is_blamed_ = is_blamed_ || live_.at(id).is_older;
   if (std::exchange(live_.at(id).verdict, Verdict::kRefused) == Verdict::kRefused) return;
   log(LogLevel::kWarning, "security", "cannot log in to a broker", {{"broker", std::to_string(id)}, {"cause", cause}});
   // This broker's password may have been changed since the others accepted it.
@@ -80,7 +82,8 @@ void LoginCheck::note_refusal(BrokerId id, const std::string& cause) {
 }
 
 // A refusal does not say which side is misconfigured. It counts against the process that started later, so that new
-// brokers do not make the working ones unready, unless a broker is refused by several and accepted by none.
+// brokers do not make the working ones unready, unless a broker is refused by several and accepted by none. The restart
+// of a peer does not clear the blame.
 std::string_view LoginCheck::unready_reason() const {
   const auto count = [this](Verdict verdict, bool only_older) {
     return std::ranges::count_if(live_, [verdict, only_older](const auto& each) {
@@ -88,7 +91,8 @@ std::string_view LoginCheck::unready_reason() const {
     });
   };
   const auto accepted = count(Verdict::kAccepted, false);
-  if (count(Verdict::kRefused, true) > accepted || (accepted == 0 && count(Verdict::kRefused, false) > 1))
+  if (count(Verdict::kRefused, true) > accepted ||
+      (accepted == 0 && count(Verdict::kRefused, false) > (is_blamed_ ? 0 : 1)))
     return "the broker cannot log in to the other brokers";
   return accepted == 0 && count(Verdict::kPending, true) > 0 ? "the broker is logging in to the other brokers" : "";
 }

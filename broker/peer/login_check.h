@@ -45,6 +45,7 @@ class LoginCheck {
   const BrokerId self_;
   const bool is_secured_;
   bool has_started_ = false;
+  bool is_blamed_ = false;  // an older process has refused it, and none has accepted it since
   std::map<BrokerId, Peer> live_;
 };
 

@@ -120,6 +120,10 @@ class SecuredCluster(unittest.TestCase):
             with LoginClient(cluster.brokers[2].internal_port, client_context()) as client:
                 self.assertNotEqual(client.log_in("SCRAM-SHA-512", "__broker-9", "guess").error, 0)
 
+    def test_a_broker_does_not_start_with_a_generated_password_that_has_no_rights(self):
+        with secured_cluster({}, brokers=1) as cluster, self.assertRaisesRegex(AssertionError, "needs User:__broker in super.users"):
+            cluster.add_broker({"inter.broker.user.enable": "true"})
+
     def test_only_a_broker_that_cannot_log_in_is_unready(self):
         faults = {"rejected the credentials": {SCRAM_LOGIN: f"{SCRAM_MODULE} username=alice password=wrong;"},
                   "not allowed ClusterAction": {"sasl.mechanism.inter.broker.protocol": "PLAIN",

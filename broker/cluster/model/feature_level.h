@@ -19,8 +19,9 @@ enum class FeatureLevel : std::int16_t {
   kRelocation = 5,       // the key commitlog.relocate
   kScheduleRules = 6,    // what docs/operations/upgrading.md lists for level 6
   kPartialFailures = 7,  // the stream messages of docs/internals/decisions/partial_failures.md
+  kBrokerUser = 8,       // the stored credentials of inter.broker.user.enable
 };
 
-inline constexpr FeatureLevel kSupportedFeatureLevel = FeatureLevel::kPartialFailures;
+inline constexpr FeatureLevel kSupportedFeatureLevel = FeatureLevel::kBrokerUser;
 
 }  // namespace braid::broker
