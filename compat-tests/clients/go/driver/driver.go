@@ -44,6 +44,7 @@ type Command struct {
 	Topics      []string           `json:"topics"`
 	Instance    string             `json:"instance"`
 	Cooperative bool               `json:"cooperative"`
+	Rate        int                `json:"rate"` // records per second that a member handles; 0 is unlimited
 	Offset      int64              `json:"offset"`
 	Start       struct {
 		Tail      *int64 `json:"tail"`

@@ -64,7 +64,12 @@ type members map[string]*member
 
 func (m members) subscribe(groups Groups, command Command) error {
 	inbox := make(chan Consumed, inboxRecords)
-	joined, err := groups.Subscribe(command, func(record Consumed) { inbox <- record })
+	joined, err := groups.Subscribe(command, func(record Consumed) {
+		inbox <- record
+		if command.Rate > 0 {
+			time.Sleep(time.Second / time.Duration(command.Rate))
+		}
+	})
 	if err == nil {
 		m[command.Member] = &member{joined, inbox, map[Place]int64{}}
 	}

@@ -22,8 +22,12 @@ type member struct {
 }
 
 func (c *client) Subscribe(command driver.Command, deliver func(driver.Consumed)) (driver.Member, error) {
+	maxWait := 20 * time.Millisecond
+	if command.Rate > 0 {
+		maxWait = 0 // the library's default, because the wait is also its deadline for a response
+	}
 	reader := kafka.NewReader(kafka.ReaderConfig{Brokers: []string{c.server}, GroupID: command.Group, GroupTopics: command.Topics,
-		Dialer: &kafka.Dialer{ClientID: command.Member, Timeout: driver.SessionTime}, StartOffset: kafka.FirstOffset, MaxWait: 20 * time.Millisecond,
+		Dialer: &kafka.Dialer{ClientID: command.Member, Timeout: driver.SessionTime}, StartOffset: kafka.FirstOffset, MaxWait: maxWait,
 		SessionTimeout: driver.SessionTime, HeartbeatInterval: driver.HeartbeatTime, JoinGroupBackoff: driver.PollTime})
 	running, stop := context.WithCancel(context.Background())
 	joined := &member{client: c, name: command.Member, group: command.Group, reader: reader, stop: stop}
