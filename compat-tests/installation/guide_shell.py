@@ -11,7 +11,7 @@ from typing import BinaryIO
 Handler = Callable[[list[str], pathlib.Path], list[str] | None]
 # Two such calls must not share a pipeline.
 PRELUDE = """set -eo pipefail
-call() {{ printf '%s\\0' "$BASHPID" "$#" "$@" >&{requests}; IFS= read -r -d '' reply <&{replies}; eval "$reply"; }}
+call() {{ printf '%s\\0' "$BASHPID" "$#" "$@" >&{requests}; IFS= read -r -d '' -u {replies} reply; eval "$reply"; }}
 kubectl() {{ call kubectl "$@"; }}; helm() {{ call helm "$@"; }}; docker() {{ call docker "$@"; }}
 """
 

@@ -7,7 +7,6 @@ import contextlib
 import pathlib
 import random
 import re
-import shutil
 import socket
 import subprocess
 import threading
@@ -21,7 +20,7 @@ import guide_shell
 import helm_chart
 from container_network import ContainerNetwork, http_get
 from harness.broker import PROGRAM
-from harness.server_process import TIMEOUT_SECONDS, wait_until
+from harness.server_process import LOG_CHARACTERS_ON_FAILURE, TIMEOUT_SECONDS, wait_until
 
 NAMESPACE = "shop"
 WAIT_SECONDS = 2 * TIMEOUT_SECONDS
@@ -126,7 +125,7 @@ class Kubernetes:
         for pod, container in zip(pods, containers, strict=True):
             pod.address = self.network.move(pod.name)
             if with_claims:
-                shutil.rmtree(container.directory)
+                container.wipe()
             self._publish_later(pod)
         for pod in pods:
             self._start(pod)
@@ -135,7 +134,7 @@ class Kubernetes:
         spec = self.objects["StatefulSet", pod.owner]["spec"]
         if self.dns_cache_seconds:
             time.sleep(max(0, pod.started_at + pod.container["readinessProbe"].get("initialDelaySeconds", 0) - time.monotonic()))
-        wait_until(pod.passes_probes, f"the probes of {pod.name}", WAIT_SECONDS, poll_seconds=0.3)
+        self._await_probes(pod)
         if self.dns_cache_seconds:
             time.sleep(spec.get("minReadySeconds", 0))
 
@@ -147,7 +146,14 @@ class Kubernetes:
                 self.await_ready(pod)
                 self.on_change()
         for pod in self.members(owner):
+            self._await_probes(pod)
+
+    def _await_probes(self, pod: Pod) -> None:
+        try:
             wait_until(pod.passes_probes, f"the probes of {pod.name}", WAIT_SECONDS, poll_seconds=0.3)
+        except AssertionError as timeout:
+            log = self.network.containers[pod.name].log()[-LOG_CHARACTERS_ON_FAILURE:]
+            raise AssertionError(f"{timeout}: {pod.probe('readinessProbe')}\n{log}") from None
 
     def _localize(self, text: str) -> str:
         return text.replace("/etc/braid", str(self._files)).replace("/etc/kafka/docker/run", str(helm_chart.ROOT / "packaging/docker-run"))
