@@ -102,6 +102,8 @@ jobs:
           mkdir build/portable
           python3 -B packaging/wrap_tarball.py npm build/portable build/native/braid-*.tar.gz
           python3 -m pip wheel --no-deps --wheel-dir build/portable ./compat-tests
+          sed -i -e "s|^  registry: registry.example|  registry: $REGISTRY|" -e "s|^\( *\)name: braid\(-etcd\)\?$|\1name: ${IMAGE#"$REGISTRY"/}\2|" \
+            packaging/kubernetes/chart/values.yaml
           helm package --destination build/portable packaging/kubernetes/chart
           cd build/portable
           for file in *.whl braid-[0-9]*.tgz; do sha256sum "$file" >"$file.sha256"; done

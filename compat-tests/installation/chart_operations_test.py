@@ -285,6 +285,11 @@ class Compose(WithRecords):
         self.shell(COMPOSE_GUIDE["backing-up-etcd-under-compose"])
         for container in self.network.containers.values():
             container.wipe()
+        self.shell("mv etcd.db whole.db; head -c 10000 whole.db >etcd.db")
+        with self.assertRaises(AssertionError):
+            self.shell(COMPOSE_GUIDE["backing-up-etcd-under-compose-3"])
+        self.assertFalse(any(container.running for container in self.network.containers.values()), "a truncated backup starts nothing")
+        self.shell("mv whole.db etcd.db")
         self.shell(COMPOSE_GUIDE["backing-up-etcd-under-compose-3"])
         self.assertIn("123456789", self.shell("docker compose exec -T broker-1 braid config list --topic orders -b broker-1:19092"))
         self.written = []
