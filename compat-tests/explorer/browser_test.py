@@ -171,7 +171,7 @@ class Pages(unittest.TestCase):
         self.until(lambda: "does not exist" in self.evaluate("document.querySelector('[name=topic]').validationMessage"), "the error")
         self.click("Groups")
         self.expect("Consumer groups")
-        self.assertEqual(list(zip(self.texts("td:first-child"), self.texts("td:nth-child(6)"), strict=True)), [("stuck", "unknown"), ("slow", "1"), ("idle", "0")])
+        self.assertEqual((self.texts("td:first-child"), self.texts("td:nth-child(6)")), (["stuck", "slow", "idle"], ["unknown", "1", "0"]))
         self.click("Group")
         self.until(lambda: self.texts("td:first-child") == ["idle", "slow", "stuck"], "the order of names")
         self.click("stuck")

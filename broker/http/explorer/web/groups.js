@@ -10,10 +10,13 @@ import { colour, count, partitionList } from "./format.js";
 /** @param {Query} query */
 export const groupsForm = (query) => form("groups", query, "Filter", [["filter", "Group name contains"]]);
 
+/** A coordinator of an earlier release does not count them. @param {Group} group */
+const unknownPartitions = (group) => group.partitions_unknown ?? group.partitions_unavailable + group.partitions_uncommitted;
+
 /** @param {Group} group */
-function lagText({ lag, partitions_unknown, partitions_uncommitted, partitions_unavailable: unavailable }) {
-  const unknown = partitions_unknown ?? partitions_uncommitted; // a coordinator of 0.5.0 reports only the second
-  if (!unknown && !unavailable) return lag === null ? "no offsets" : count(lag);
+function lagText(group) {
+  const { lag, partitions_unavailable: unavailable } = group;
+  if (unknownPartitions(group) + unavailable === 0) return lag === null ? "no offsets" : count(lag);
   const text = lag ? `at least ${count(lag)}` : "unknown";
   return unavailable > 0 || !lag ? html("span", { class: "warning" }, text) : text;
 }
@@ -83,8 +86,8 @@ const membersCard = (group, hasTasks) => card("Members",
 /** @param {Query} query */
 export async function offsetsPage(query) {
   const page = await get("offsets", { group: query.group, skip: query.skip });
-  const { name, type, state, members, partitions_unavailable: unavailable, partitions_unknown: unknown } = page.group;
-  const uncommitted = unknown - unavailable;
+  const { name, type, state, members, partitions_unavailable: unavailable } = page.group;
+  const uncommitted = unknownPartitions(page.group) - unavailable;
   const largest = Math.max(...page.items.map((item) => item.lag ?? 0));
   return [
     html("h1", {}, name),
