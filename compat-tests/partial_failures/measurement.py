@@ -11,6 +11,7 @@ from partial_failures import page
 from partial_failures.failures import Failure, Step
 from partial_failures.gaps import gap
 from partial_failures.limits import OBSERVED_SECONDS_MIN, SLACK, STEADY_SECONDS, TOGETHER_SECONDS
+from partial_failures.slow_parties import BULK
 from partial_failures.three_hosts import Leaderships, ThreeHosts
 from partial_failures.traffic import CLIENTS, INDEXES, OPERATIONS, POLL_SECONDS, TOPICS, Traffic
 
@@ -52,7 +53,8 @@ def missed_goals(failure: Failure, gaps: dict[str, float]) -> list[str]:
 def needless_changes(failure: Failure, before: Leaderships, after: Leaderships) -> list[str]:
     """Coordinators may also leave a healthy broker, at the other end of a broken link."""
     if not failure.losers:
-        return [f"{partition} changed from {state} to {after[partition]}" for partition, state in before.items() if after[partition] != state]
+        return [f"{partition} changed from {state} to {after[partition]}" for partition, state in before.items()
+                if partition[0] != BULK and after[partition] != state]
     return [f"healthy broker {leader} lost {partition}" for partition, (leader, _, _) in before.items()
             if partition[0] in TOPICS and leader not in failure.losers and after[partition][0] != leader]
 

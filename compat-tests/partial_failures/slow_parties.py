@@ -1,6 +1,5 @@
 """Events in which one party is slow, or nothing is broken at all. Each runs to its end, and asserts what Braid must and must not do."""
 
-import collections
 import contextlib
 import subprocess
 import threading
@@ -20,6 +19,8 @@ BATCH = record_batch(value=b"x" * 1_000_000)
 FLOOD_CONNECTIONS = 8
 LOAD_SECONDS = 45
 HOLD_DOWN_SECONDS = 25  # a little less than the brokers'
+# librdkafka draws a second partition if the first has no leader, and takes that unchecked. So a ninth remains, instead of a third.
+STUCK_SHARE_MAX = 0.2
 NOT_SAFE = 10  # the exit code of `braid health`
 
 
@@ -130,7 +131,7 @@ def kill_async_leader(cluster: ThreeHosts, victim: int) -> None:
                           text=True) as producer:
         assert producer.stdout
         sent: dict[str, float] = {}
-        delivered: collections.Counter[str] = collections.Counter()
+        delivered: dict[str, str] = {}  # their partitions
         killed_at = None
         try:
             for line in producer.stdout:
@@ -138,9 +139,8 @@ def kill_async_leader(cluster: ThreeHosts, victim: int) -> None:
                 if event == "sent":
                     sent[number] = time.monotonic()
                 else:
-                    del sent[number]
-                    delivered[partition] += 1
-                if killed_at is None and len(delivered) == len(IDS):
+                    delivered[number] = partition
+                if killed_at is None and len(set(delivered.values())) == len(IDS):
                     cluster.brokers[victim].kill()
                     killed_at = time.monotonic()
                 if killed_at and time.monotonic() > killed_at + 2.5 * GOAL_SECONDS * TIMEOUT_FACTOR:
@@ -148,8 +148,10 @@ def kill_async_leader(cluster: ThreeHosts, victim: int) -> None:
         finally:
             producer.kill()
     assert killed_at, "the producer did not reach all partitions"
-    stuck = [at for at in sent.values() if 0.5 < (at - killed_at) / (GOAL_SECONDS * TIMEOUT_FACTOR) < 2]
-    assert not stuck, f"{len(stuck)} new records without keys are stuck"
+    judged = [number for number, at in sent.items() if 0.5 < (at - killed_at) / (GOAL_SECONDS * TIMEOUT_FACTOR) < 2]
+    stuck_share = sum(number not in delivered for number in judged) / len(judged)
+    print(f"  {stuck_share:.0%} of the new records without keys wait for the leader", flush=True)
+    assert stuck_share < STUCK_SHARE_MAX, f"{stuck_share:.0%} of the new records without keys are stuck"
     read = subprocess.run([*commands()["librdkafka"], cluster.brokers[2].address, "--first", "keyless"], capture_output=True, check=False)
     assert read.returncode == 0, "a consumer cannot read from the follower"
     assert admin.produce("keyless") != {0}, "the follower has become writable"
