@@ -71,6 +71,7 @@ class Failover(unittest.TestCase):
             wait_until(lambda: calls.leadership(old.port, "moved").leader == 2, "the former leader to name its successor", 30)
             self.assertEqual(calls.leadership(old.port, "moved").epoch, calls.leadership(new.port, "moved").epoch)
             self.assertEqual(calls.produce(old.port, {"moved": ONE_RECORD})[0].hint, (2, new.port))
+            self.assertEqual(calls.fetch(old.port, "moved", 0).hint, (2, new.port), "it does not serve what it can no longer follow")
             self.assertEqual(calls.leadership(old.port, "kept").leader, 1)
             self.assertEqual(old.readiness(), [])
             old.logged("has missed a change of leaders")

@@ -29,7 +29,7 @@ class Failure:
     writes_goal_seconds: float | None = None  # a stricter one, for writes and reads
     losers: tuple[int, ...] = (1,)  # the brokers that may lose leaderships of the clients' topics; without any, no ISR may change either
     has_second_directory: bool = False
-    resumes_together: bool = False  # transactions must not wait much longer than writes
+    resumes_together: bool = False  # reads and transactions must not wait much longer than writes
     tunes_clients: bool = False  # with the timeouts that the manual recommends
 
 
@@ -164,7 +164,7 @@ FAILURES = {
     "one-way-cut": Failure("One broker cannot connect to another, which can connect to it", cut_one_way, check=check_one_way_cut, repair=await_reachability),
     "inbound-cut": Failure("No broker can connect to one that can connect to them", block_peers, check=check_leads_nothing, repair=await_reachability),
     "slow-disk": Failure("A broker's fsync takes 2 s", inject_in_braid=lambda cluster, _: cluster.faults.begin("sync-milliseconds", 2000),
-                         check=check_outside_isrs, repair=repair_disk),
+                         check=check_outside_isrs, repair=repair_disk, resumes_together=True),
     "slow-directory": Failure("A broker's second disk writes 8 MB/s, and follows a partition that receives 20 MB/s; the other partitions",
                               inject_in_braid=slow_parties.follow_on_slow_directory, goal_seconds=NO_GAP_SECONDS, losers=(), has_second_directory=True),
     "copy": Failure("All disks write 40 MB/s, and a reassignment copies 600 MB to one", prepare=slow_parties.fill_bulk, inject_in_braid=slow_parties.copy_bulk,

@@ -1,6 +1,7 @@
 """One failure on one new cluster."""
 
 import dataclasses
+import itertools
 import math
 import sys
 import time
@@ -44,8 +45,8 @@ def missed_goals(failure: Failure, gaps: dict[str, float]) -> list[str]:
     if failure.writes_goal_seconds:
         allowed |= {name: failure.writes_goal_seconds * SLACK * TIMEOUT_FACTOR for name in gaps if not name.startswith("transactions")}
     if failure.resumes_together:
-        for client in CLIENTS:
-            name = f"transactions {client}"
+        for operation, client in itertools.product(("reads", "transactions"), CLIENTS):
+            name = f"{operation} {client}"
             allowed[name] = min(allowed[name], gaps[f"writes {client}"] + TOGETHER_SECONDS * TIMEOUT_FACTOR)
     return [f"{name}: the gap is longer than {allowed[name]} s" for name, seconds in gaps.items() if seconds > allowed[name]]
 

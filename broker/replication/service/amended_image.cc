@@ -3,6 +3,7 @@
 #include <map>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "broker/cluster/model/partition_image.h"
 #include "broker/cluster/model/partition_state.h"
@@ -19,6 +20,7 @@ MetadataImage amended_image(const MetadataImage& image, std::span<const Reported
     auto partition = std::make_shared<PartitionImage>(*topic->partitions.image(reported.key.index));
     partition->state.leader = reported.leader;
     partition->state.leader_epoch = reported.leader_epoch;
+    std::erase(partition->state.isr, image.node_id);  // it cannot follow yet, so consumers must not stay with it
     std::shared_ptr<TopicImage>& copy = copies[topic->id];
     if (copy == nullptr) copy = std::make_shared<TopicImage>(*topic);
     copy->partitions.set(reported.key.index, std::move(partition));
