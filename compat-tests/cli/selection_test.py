@@ -109,6 +109,7 @@ class Selecting(Case):
         records, notes = self.consume("plain --key b")
         self.assertEqual((records, notes.count("\n")), (["3"], 1))
         self.assertRegex(notes, "scanning plain, because it has no key index.*index.enable=true")
+        self.assert_fails("topic consume plain --tag a||b", "separate tags with commas", code=2)
         self.assert_fails("topic consume plain --tag x", "topic plain has no tags.*tag.header=NAME")
 
     def test_tags_are_scanned_in_the_log_per_partition(self):

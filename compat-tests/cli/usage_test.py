@@ -30,7 +30,8 @@ class Help(CliCase):
         for guess, meant in (("consume t", "topic consume"), ("produce t", "topic produce"), ("topic ls", "topic list"), ("group rm g", "group delete"),
                              ("topic --list", "topic list"), ("topics", "topic"), ("kafka-consumer-groups.sh", "group"), ("topic tail t", "topic consume"),
                              ("group seek g", "group reset-offsets"), ("cluster info", "cluster describe"), ("user show", "user list"),
-                             ("topic lag", "group list"), ("group consume", "topic consume"), ("start", "serve"), ("help topic ls", "topic list")):
+                             ("consume topic t", "topic consume"), ("topic lag", "group list"), ("group consume", "topic consume"), ("start", "serve"),
+                             ("help topic ls", "topic list")):
             with self.subTest(guess):
                 self.assert_fails(guess, rf"; did you mean `braid {meant}`\?\n", code=2)
         self.assert_fails("ls", "`braid topic list` or `braid group list`", code=2)

@@ -128,6 +128,7 @@ class KafkaTools(ScriptTest):
         self.shell(f"{create} --if-not-exists; kafka-topics --create --topic t2 --bootstrap-server=PLAINTEXT://$ADDRESS")
         self.assertEqual(self.shell("kafka-topics --list --topic 't.' $B"), "t1\nt2\n")
         self.assertEqual(self.shell("script -qec \"kafka-topics --list --topic 't.' $B\" /dev/null").split(), ["t1", "t2"], "on a terminal")
+        self.assertIn("command : --partitions", self.shell("kafka-topics $B --create --topic z --partitions 0 || true"))
         self.shell("kafka-topics $B --alter --topic t1 --partitions 5")
         self.assertRegex(self.shell("kafka-topics $B --describe --topic t1"), r"PartitionCount: 5\t.*cleanup.policy=compact,.*retention.ms=9")
         self.assertEqual(self.shell("kafka-topics $B --delete --topic 't1, t2'; kafka-topics $B --list --topic 't.'"), "")

@@ -67,6 +67,8 @@ void add_consume_condition_options(CLI::App& command, RecordConditions& conditio
              [&conditions](const std::string& text) -> std::string {
                std::string valid;
                if (std::string problem = take_string(valid)(text); !problem.empty()) return problem;
+               if (text == "*" || text.find("||") != std::string::npos)
+                 return "separate tags with commas instead of ||, and omit the option for all records";
                for (const std::string_view tag : split_list(text))
                  if (!tag.empty()) conditions.tags.emplace_back(tag);
                return conditions.tags.empty() ? "the list is empty" : "";

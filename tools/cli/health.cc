@@ -153,7 +153,7 @@ CLI::App* add_health_command(CLI::App& app, HealthOptions& options) {
   address->excludes("--port", "--bootstrap-server", "--command-config");
   command
       ->add_flag("--safe-to-restart", options.safe_to_restart,
-                 "check instead that the other brokers can keep all its partitions writable")
+                 "check instead that the other brokers can keep all its partitions writable; needs its HTTP listener")
       ->excludes("--port", "--bootstrap-server", "--command-config");
   command->add_option("--timeout-ms", options.timeout_ms, "how long to wait for one response")
       ->check(CLI::Range(1, kTimeoutMsMax))
@@ -175,8 +175,8 @@ int health(const HealthOptions& options) {
   }
   const HealthAnswer answer = await_health(*chosen, options);
   if (!answer.listeners.empty())
-    print_note(options.kafka, fmt::format("checked the broker that listens on {}; -b HOST:PORT selects another",
-                                          excerpt(answer.listeners)));
+    print_note(options.kafka, fmt::format("checked the broker that listens on {}; {} HOST:PORT selects another",
+                                          excerpt(answer.listeners), options.safe_to_restart ? "--address" : "-b"));
   const std::string reason = protocol::printable(answer.reason);
   const std::string state = options.safe_to_restart ? "safe to restart" : "ready";
   std::string line = reason.empty() ? state : fmt::format("not {}: {}", state, reason);

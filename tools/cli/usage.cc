@@ -92,7 +92,12 @@ int print_help(const CLI::App& app, const std::vector<std::string>& words) {
 
 void report_usage_error(const CLI::App& app, const CLI::ParseError& error) {
   const CLI::App* command = &app;
-  while (!command->get_subcommands().empty()) command = command->get_subcommands().front();
+  // The parser skips an unknown word, such as the verb in `create topic`, and finds a subcommand behind it.
+  const auto has_skipped = [](const std::vector<std::string>& rest) {
+    return !rest.empty() && !rest.front().starts_with('-');
+  };
+  while (!command->get_subcommands().empty() && !has_skipped(command->remaining()))
+    command = command->get_subcommands().front();
   if (!subcommands_of(*command).empty()) return list_subcommands(*command, command->remaining());
   // A mistyped option is the cause of most other errors, so it comes first.
   std::vector<std::string> unexpected = app.remaining(true);

@@ -143,10 +143,14 @@ Outcome<> validate_topic_list(const ListTopicsOptions& options) {
 Outcome<> run_topic_list(ClientSession& session, const ListTopicsOptions& options) {
   const client::Deadline deadline = session.deadline();
   TRY(auto topics, session.cluster.retry(deadline, [&] { return session.cluster.all_topics(deadline); }));
-  std::erase_if(topics, [&](const client::TopicMetadata& topic) { return topic.internal && !options.internal; });
   keep_matching_topics(options, topics);
-  if (topics.empty() && !options.patterns.empty() && !options.is_regex)
-    session.note("no topic matches; a pattern covers the whole name, as in 'order*', and --regex takes 'order.*'");
+  const bool has_match = !topics.empty();
+  std::erase_if(topics, [&](const client::TopicMetadata& topic) { return topic.internal && !options.internal; });
+  // The image's kafka-topics passes a regular expression, and must stay as quiet as Kafka's.
+  if (topics.empty() && !options.patterns.empty() && (!options.is_regex || ::isatty(STDOUT_FILENO) == 1))
+    session.note(
+        has_match ? "only internal topics match; --internal lists them"
+                  : "no topic matches; a pattern covers the whole name, as in 'order*', and --regex takes 'order.*'");
   std::string names;
   json::array rows;
   json::array shown;
