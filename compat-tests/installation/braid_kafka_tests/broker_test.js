@@ -70,6 +70,8 @@ test("a missing temporary directory is named", async (context) => {
 
 test("mistaken options are refused", () => {
   assert.throws(() => new Broker({ topic: "a" }), /unknown option topic/);
+  for (const options of [{ topics: new Set(["a"]) }, { topics: new Map([["a", 2]]) }, { topics: [{ topic: "a" }] }, { settings: new Map([["a", 1]]) }])
+    assert.throws(() => new Broker(options), /must be a/);
   assert.throws(() => new Broker({ settings: { "num.partitions": undefined } }), /num\.partitions/);
 });
 

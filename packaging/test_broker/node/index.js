@@ -41,9 +41,21 @@ async function waitFor(condition, timeoutMs) {
   return true;
 }
 
+/**
+ * Object.entries() would silently find nothing in a Map or a Set.
+ * @param {string} option
+ * @param {object} value
+ */
+function entriesOf(option, value) {
+  if (typeof value !== "object" || value === null || Symbol.iterator in value) throw new TypeError(`${option} must be a plain object`);
+  return Object.entries(value);
+}
+
 /** @param {NonNullable<Api.BrokerOptions["topics"]>} topics */
 function topicArguments(topics) {
-  const list = typeof topics === "string" || Array.isArray(topics) ? [topics].flat() : Object.entries(topics).map((entry) => entry.join(":"));
+  const isList = typeof topics === "string" || Array.isArray(topics);
+  const list = isList ? [topics].flat() : entriesOf("topics that are no array", topics).map((entry) => entry.join(":"));
+  if (list.some((topic) => typeof topic !== "string")) throw new TypeError('each topic must be a string such as "orders:3"');
   return list.map((topic) => `--topic=${topic}`);
 }
 
@@ -72,7 +84,7 @@ class Broker {
   constructor({ topics = [], settings = {}, timeoutMs = 30_000, ...unknown } = {}) {
     for (const name of Object.keys(unknown)) throw new TypeError(`unknown option ${name}; a Broker takes { topics, settings, timeoutMs }`);
     this.#topics = topicArguments(topics);
-    this.#overrides = new Map(Object.entries(settings).map(([key, value]) => [key, overrideArgument(key, value)]));
+    this.#overrides = new Map(entriesOf("settings", settings).map(([key, value]) => [key, overrideArgument(key, value)]));
     this.#timeoutMs = timeoutMs;
   }
 
@@ -198,6 +210,7 @@ class Broker {
 
 /** @type {typeof Api.withBroker} */
 async function withBroker(options, body) {
+  if (typeof body !== "function") throw new TypeError("withBroker takes the options and then a function");
   const broker = new Broker(options);
   try {
     await broker.start();

@@ -81,6 +81,8 @@ class Broker:
 
     def __init__(self, topics: str | Iterable[str] | Mapping[str, int] = (), settings: Mapping[str, str | int | float | bool] | None = None,
                  timeout: float = 30) -> None:
+        if not isinstance(settings or {}, Mapping):
+            raise TypeError('settings must be a mapping, such as {"num.partitions": 3}; several topics go into one list')
         if isinstance(topics, Mapping):
             topics = [f"{name}:{partitions}" for name, partitions in topics.items()]
         self._topics = [f"--topic={topic}" for topic in ([topics] if isinstance(topics, str) else topics)]
