@@ -221,12 +221,12 @@ class Records(Case):
         self.assertEqual(self.json("group describe tail")["offsets"][0]["committed_offset"], 3)
 
     def test_a_key_is_found_in_all_partitions_without_an_index(self):
-        self.braid("topic create keyed --partitions 3")
+        self.braid("topic create unindexed --partitions 3")
         for partition in range(3):
-            self.braid(f"topic produce keyed -K : --partition {partition}", stdin=f"a:no\nb:{partition}\nc:no\n".encode())
-        done = self.attempt("topic consume keyed --key b")
+            self.braid(f"topic produce unindexed -K : --partition {partition}", stdin=f"a:no\nb:{partition}\nc:no\n".encode())
+        done = self.attempt("topic consume unindexed --key b")
         self.assertEqual((done.returncode, sorted(done.stdout.split())), (0, [b"0", b"1", b"2"]))
-        self.assertRegex(done.stderr, rb"^braid topic consume: scanning keyed, because .* no key index.*\n$")
+        self.assertRegex(done.stderr, rb"^braid topic consume: scanning unindexed, because .* no key index.*\n$")
 
     def test_control_characters_are_escaped_only_on_a_terminal(self):
         self.braid("topic produce raw", stdin=b"\x1b[2J\n")
