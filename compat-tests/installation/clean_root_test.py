@@ -30,6 +30,7 @@ FULL_ONLY = {ROOT / "compat-tests/installation" / name
                           "chart_operations_test.py", "simulated_kubernetes.py", "guide_shell.py",
                           "chart_test.py", "helm_chart.py", "kubernetes_guest.py", "docker_guest.py", "registry_packages_test.py")}
 FULL_ONLY |= set(ROOT.glob("compat-tests/installation/arm64_*.py")) | {ROOT / "compat-tests/harness/host_network.py"}
+FULL_ONLY.add(ROOT / "compat-tests/clients/slow_reader_test.py")
 # Only `./dev coverage` runs this, after it has installed gcovr.
 COVERAGE_ONLY = ROOT / "tools/dev/tidy/coverage.py"
 DPKG_OPTIONS = "".join(f"path-exclude /usr/share/{folder}/*\n" for folder in ("doc", "man", "info", "locale"))

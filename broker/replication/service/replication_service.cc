@@ -194,8 +194,11 @@ void ReplicationService::follow_health(const ReplicatorHealth& health) {
 // Otherwise the metadata itself follows a report at once, or the broker is outdated and sends its clients away.
 void ReplicationService::amend_image() {
   const bool lags = health_.freshness == Freshness::kAmended || health_.freshness == Freshness::kUnknown;
-  metadata_.applied().set_amended_image(lags ? std::optional(amended_image(*image_, replicator_->reported_leaders()))
-                                             : std::nullopt);
+  if (!lags) return metadata_.applied().set_amended_image(std::nullopt);
+  const std::vector<ReportedLeader> leaders = replicator_->reported_leaders();
+  metadata_.applied().set_amended_image(amended_image(*image_, leaders));
+  // A fetch session looks at a partition again only when it has changed.
+  for (const ReportedLeader& each : leaders) logs_.replica(each.key).partition().changed();
 }
 
 void ReplicationService::follow_brokers() {
