@@ -121,7 +121,8 @@ class RollingUpgrade(unittest.TestCase):
         previous, directory = self.old_program(), pathlib.Path(tempfile.mkdtemp(prefix="braid-upgrade-"))
         print(f"BRAID_SEED={SEED}\nkept after a failure: {directory}", flush=True)
         settings = SETTINGS | {"log.cleaner.backoff.ms": 100, "log.cleaner.grace.ms": 0}
-        with Cluster(0, settings) as cluster, contextlib.ExitStack() as stack:
+        # FaultRun may add any second fault to the last steps, also a network partition.
+        with Cluster(0, settings, partitionable=True) as cluster, contextlib.ExitStack() as stack:
             for layout in ("commitlog", "partition", "commitlog"):
                 broker = cluster.add_broker({"storage.layout": layout}, start=False)
                 broker.program = previous
