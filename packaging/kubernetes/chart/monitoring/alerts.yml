@@ -127,14 +127,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Group {{ $labels.consumergroup }} is more than 100,000 records behind on {{ $labels.topic }}."
+      # It looks back, because a stuck member leaves its group after five minutes by default, and the series then ends.
       - alert: BraidLagUnknown
         expr: >-
-          sum by (namespace, job, consumergroup, topic) (braid_consumergroup_unknown_lag_partitions{job="braid"}
-          or label_replace(braid_share_group_unknown_lag_partitions{job="braid"}, "consumergroup", "$1", "group", "(.*)")) > 0
-          and on (namespace, job, consumergroup) max_over_time(kafka_consumergroup_members{job="braid"}[10m]) > 0
-        # By default, a stuck member leaves its group after five minutes, and the series ends.
-        for: 3m
-        keep_firing_for: 15m
+          count_over_time((sum by (namespace, job, consumergroup, topic) (braid_consumergroup_unknown_lag_partitions{job="braid"}
+          or label_replace(braid_share_group_unknown_lag_partitions{job="braid"}, "consumergroup", "$1", "group", "(.*)")) > 0)[20m:1m]) > 3
+          and on (namespace, job, consumergroup) max_over_time(kafka_consumergroup_members{job="braid"}[20m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "The lag of group {{ $labels.consumergroup }} on {{ $labels.topic }} is unknown, so a member may be stuck on its first record. `braid group describe` gives the cause."
