@@ -2,11 +2,14 @@
 #include "storage/threads/store_threads.h"
 
 #include <gtest/gtest.h>
+#include <pthread.h>
 
+#include <array>
 #include <chrono>
 #include <condition_variable>
 #include <memory>
 #include <mutex>
+#include <string_view>
 #include <utility>
 
 #include "storage/commitlog/commit_log_store.h"
@@ -53,6 +56,13 @@ class Gate {
   bool closed_ = false;
   bool waiting_ = false;
 };
+
+/// Preallocation fsyncs the log's files too.
+bool is_writer_thread() {
+  std::array<char, 16> name{};
+  return pthread_getname_np(pthread_self(), name.data(), name.size()) == 0 &&
+         std::string_view(name.data()) == "braid-writer";
+}
 
 class StoreThreadsTest : public testing::Test {
  protected:
@@ -108,14 +118,11 @@ TEST_F(StoreThreadsTest, WhatIsAppendedIsSyncedAndTheLaneIsTold) {
 TEST_F(StoreThreadsTest, WhatComesWhileAGroupIsSyncedIsTheNextGroup) {
   Gate gate;
   files_.observe([&](const MemoryCall& call) {
-    if (call.operation == Operation::kSync && call.path.starts_with("commitlog/")) gate.pass();
+    if (call.operation == Operation::kSync && is_writer_thread()) gate.pass();
   });
   CommitLogOptions options = small_store_options();
   options.prepared_bytes_min = options.prepared_bytes_max = 100 * 1024;
   open(options);
-  // Chores sync too: until nothing is left to prepare.
-  std::uint64_t chores = ~std::uint64_t{0};
-  ASSERT_TRUE(lane_.turn_until(*threads_, [&] { return std::exchange(chores, threads_->counts().chores) == chores; }));
 
   gate.close();
   append();
