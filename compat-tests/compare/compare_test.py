@@ -14,6 +14,7 @@ from harness.broker import PATIENCE_SECONDS, PROGRAM, Broker, eventually, run
 from harness.server_process import pause_process
 
 TINY = ("--seconds", "0.02", "--bytes", "4MiB", "--override", "commitlog.tail.bytes=1048576")
+SCALING = ("--scaling", "--backlog", "1MiB", "--site-topics", "2", "--site-rate", "1000", "--disk-model", "1,000 IOPS, 40 MiB/s")
 DESIGNS = ("commitlog", "partition", "shared-log")
 
 # They need a block device, which a container's overlay does not show.

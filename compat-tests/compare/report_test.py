@@ -6,7 +6,7 @@ import shutil
 import sys
 import unittest
 
-from compare_test import CompareTest
+from compare_test import SCALING, CompareTest
 from harness.broker import Broker
 from harness.records_on_the_wire import record_batch
 from like_test import fill
@@ -79,6 +79,17 @@ class Report(CompareTest):
         self.assertEqual(browser.get_log("browser"), [])
         self.assertEqual(browser.execute_script("return ['canvas', '#site-phases tbody tr'].map((each) => document.querySelectorAll(each).length)"), [0, 12])
         self.assertIn("built without Chart.js", browser.execute_script("return document.getElementById('notices').textContent"))
+
+    def test_it_draws_the_results_by_partition_count_and_names_the_limits(self) -> None:
+        _, results = self.compare(*SCALING, "--partitions", "2,4,40", "--brokers", "shared-log", "--override", "max.broker.partitions=20")
+        browser = self.open_report()
+        self.assertEqual(browser.get_log("browser"), [])
+        drawn = "return [...document.querySelectorAll('#scaling canvas')].map((each) => Chart.getChart(each).data.datasets.map((set) => [...set.data]))"
+        lines = {metric["id"]: [{"x": row["partitions"], "y": row["cells"]["shared-log"].get("median")} for row in metric["rows"]]
+                 for metric in results["metrics"]}
+        limit = [{"x": row["partitions"], "y": row["limit"]} for row in results["scaling"]["one_topic"]]
+        self.assertEqual(browser.execute_script(drawn), [[lines["site_p99"]], [lines["replay_rate"]], [lines["cold_topic_rate"], limit]])
+        self.assertIn("cannot run 40 partitions", browser.execute_script("return document.getElementById('scaling').textContent"))
 
     def test_a_long_topic_name_breaks_no_column_heading(self):
         with Broker() as source:

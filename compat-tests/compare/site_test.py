@@ -2,13 +2,14 @@
 
 import os
 import pathlib
+import resource
 import subprocess
 import threading
 import time
 import unittest
 
 from bench_test import FETCH, PRODUCE, BenchTest, bench, has_bench_topic, proxied_broker
-from compare_test import CompareTest, has_block_device, medians
+from compare_test import SCALING, CompareTest, has_block_device, medians
 from harness.broker import PATIENCE_SECONDS, PROGRAM, Broker
 
 PHASES = ["steady", "lagging", "cold-one", "cold-all"]
@@ -42,6 +43,17 @@ class Bench(BenchTest):
         steady, = result["phases"]
         self.assertGreater(steady["write_latency_ms"]["max"], 250, "a record waits for five requests in flight")
         self.assertGreater(result["batch_bytes"], 3000)
+
+    def test_a_backlog_has_small_batches_and_is_what_the_cold_reads_read(self) -> None:
+        with Broker() as broker:
+            result = self.measure(broker.port, "--site", "--partitions", "400", "--site-topics", "2", "--rate", "2000", "--steady-seconds", "0.2",
+                                  "--warm-up", "0", "--backlog", "4MiB", "--data", broker.directory, "--pid", str(broker.process.pid))
+        _, one, everything = result["phases"]
+        self.assertEqual(everything["read_bytes"], result["backlog"]["bytes"])
+        self.assertAlmostEqual(one["read_bytes"] / everything["read_bytes"], 0.5, delta=0.05)
+        self.assertAlmostEqual(result["backlog"]["bytes"] / 4096, 1110, delta=10, msg="nearly every record has a batch header of its own")
+        self.assertGreater(result["anonymous_bytes_max"], 1 << 20)
+        self.assertNotIn("declined a fetch session", " ".join(result["notes"]))
 
     def test_a_damaged_batch_fails_the_run(self) -> None:
         def damage(key: int, response: bytearray) -> None:
@@ -93,6 +105,33 @@ class Compare(CompareTest):
                 self.assertGreater(medians(results, name, 2)["partition"], 0.9, name)
             self.assertTrue(1 <= medians(results, "site_write_amplification", 2)["partition"] < 8, "the neighbour writes up to 100 times as much")
             self.assertFalse(results["sites"][0]["phases"][0]["disk"]["writes_are_own"])
+
+    def test_scaling_names_the_limit_that_stops_a_broker_and_leaves_out_the_higher_counts(self) -> None:
+        ended, results = self.compare(*SCALING, "--partitions", "4,40,400", "--brokers", "shared-log,partition", "--override", "max.broker.partitions=20")
+        self.assertEqual([(site["broker"], site["partitions"]) for site in results["sites"]], [("partition", 4), ("shared-log", 4)])
+        self.assertEqual([site["phases"][-1]["read_bytes"] for site in results["sites"]], [site["backlog"]["bytes"] for site in results["sites"]])
+        self.assertEqual([(each["broker"], each["partitions"], each["limit"]) for each in results["scaling"]["limits"]],
+                         [(broker, 40, "max.broker.partitions") for broker in ("partition", "shared-log")])
+        self.assertIn("The shared log cannot run 40 partitions", ended.stdout)
+        one_topic, = results["scaling"]["one_topic"]
+        self.assertEqual((one_topic["share"], one_topic["whole_range"]), (0.5, 20))
+        self.assertAlmostEqual(one_topic["separate"], 1000 * one_topic["run_bytes"] / 2**20)
+
+    def test_scaling_fails_on_an_error_that_is_no_limit(self) -> None:
+        _, results = self.compare(*SCALING, "--partitions", "4", "--brokers", "hybrid", "--topic-config", "max.message.bytes=100", status=1)
+        self.assertEqual(results["scaling"]["limits"], [])
+        self.assertIn("MESSAGE_TOO_LARGE", results["failures"][0])
+
+    def test_scaling_does_not_start_a_kafka_that_needs_more_open_files_than_the_machine_allows(self) -> None:
+        (self.directory / "libs").mkdir()
+        (self.directory / "libs/kafka_2.13-0.jar").touch()
+        (self.directory / "bin").mkdir()
+        (self.directory / "bin/java").symlink_to("/bin/false")
+        subprocess.run([PROGRAM, "compare", "--out", self.out, *SCALING, "--partitions", "1000,2000", "--brokers", "kafka", "--kafka-home", self.directory],
+                       capture_output=True, check=True, env={**os.environ, "JAVA_HOME": str(self.directory)},
+                       preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (1000, 1000)))
+        limit, = self.results()["scaling"]["limits"]
+        self.assertRegex(limit["text"], r"^Kafka cannot run 1,000 partitions \(open files\).*ulimit -Hn is 1,000. That is only this machine's setting")
 
     def test_the_search_for_the_sustained_rate_reports_a_rate_that_it_tried(self) -> None:
         ended, results = self.compare("--cases", "sustained", "--brokers", "hybrid", "--partitions", "2", "--site-rate", "16", "--steady-seconds", "0.3")

@@ -35,6 +35,7 @@ EXEMPTIONS = (
     Exemption(r"docs/guides/testing.md#(Python|Node\.js)$", "", "they install the packages; installation/registry_packages_test.py runs them"),
     Exemption("docs/guides/migrating.md", "connect-mirror-maker.sh ", "it needs Apache Kafka; mirror/kafka_test.py runs it with the page's file"),
     Exemption("", "braid compare .*--kafka-home", "it warms up a JVM for minutes; compare/kafka_column_test.py runs a short form"),
+    Exemption("", "braid compare .*--scaling", "it writes gigabytes to 100,000 partitions; compare/site_test.py runs a short form"),
     Exemption("", "braid compare .*--like", "it needs a cluster with traffic; compare/like_test.py runs it on one"),
 )
 

@@ -13,6 +13,7 @@ braid_embed(braid_report_assets
   kReportPage report/web/report.html
   kReportStyle report/web/report.css
   kReportScript report/web/report.js
+  kScalingScript report/web/scaling.js
   kChartLibrary ${chart_library})
 
 braid_unit(load host client workload sample site)

@@ -122,6 +122,9 @@ void add_site_options(CLI::App& command, bench::SiteOptions& site) {
              "length of the steady phase; --seconds also sets it");
   add_number(command, "--read-seconds", site.read_seconds, 0.001, bench::kSitePhaseSecondsMax,
              "a read ends with the first response after this time");
+  add_byte_size(command, "--backlog", site.backlog_bytes, 1024 * 1024 * bench::kMiB,
+                "write this much first, for the cold reads; that of all topics may take ten times --read-seconds")
+      ->default_str("");
 }
 
 void add_bench_site_options(CLI::App& parser, BenchCommand& command) {
@@ -138,7 +141,7 @@ void add_bench_site_options(CLI::App& parser, BenchCommand& command) {
       ->type_name("DIR")
       ->check(CLI::Validator(CLI::ExistingDirectory).description(""));
   add_number(parser, "--pid", site.process, 1, INT32_MAX,
-             "that broker's process, to evict the pages that it has mapped")
+             "that broker's process, to report its memory and evict the pages that it has mapped")
       ->default_str("")
       ->needs("--data");
 }
@@ -151,6 +154,12 @@ void add_compare_site_options(CLI::App& parser, bench::CompareOptions& options) 
       .add_flag("--steady-state", options.steady_state,
                 "as published: the site's rounds share a log that reuses a file, and reads last --read-seconds")
       ->excludes("--quick");
+  parser
+      .add_flag("--scaling", options.scaling,
+                "chart the site from 120 to 100,000 partitions, with a --backlog of 1 GiB, as far as each broker runs")
+      ->excludes("--quick")
+      ->excludes("--full")
+      ->excludes("--cases");
   parser
       .add_option("--disk-model", options.disk_model, "describe the modelled disk of --data, which nothing else uses")
       ->excludes("--simulate-disk");
@@ -198,8 +207,14 @@ void finish_compare_site(const CLI::App& parser, bench::CompareOptions& options)
     if (std::ranges::count(bench::kSiteAliases, name) > 0) name = bench::kSiteCase;
   for (std::size_t column = 0; column < bench::kDesignOptions.size(); ++column)
     std::ranges::replace(options.brokers, bench::kDesignOptions[column], bench::kColumnNames[column]);
-  if (options.quick || options.steady_state) {
-    const Lengths& lengths = options.quick ? kQuick : kSteadyState;
+  if (options.scaling) {
+    options.cases = {std::string(bench::kSiteCase)};
+    if (options.partitions.empty())
+      options.partitions.assign(bench::kScalingPartitions.begin(), bench::kScalingPartitions.end());
+    if (options.site.backlog_bytes == 0) options.site.backlog_bytes = bench::kScalingBacklogBytes;
+  }
+  if (options.quick || options.steady_state || options.scaling) {
+    const Lengths& lengths = options.steady_state ? kSteadyState : kQuick;
     if (parser.count("--steady-seconds") == 0) options.site.steady_seconds = lengths.steady_seconds;
     if (parser.count("--read-seconds") == 0) options.site.read_seconds = lengths.read_seconds;
     if (parser.count("--cell-seconds") == 0) options.cell_seconds = lengths.cell_seconds;
@@ -272,6 +287,8 @@ std::string finish_compare(const CLI::App& command, bench::CompareOptions& optio
   };
   if (!command.get_options(is_given_workload).empty() && std::ranges::count(options.cases, bench::kCustomCase) == 0)
     options.cases.emplace_back(bench::kCustomCase);
+  if (options.scaling && options.cases.size() > 1)
+    return "--scaling runs only the site, so it takes no workload option";
   if (!options.has_given_seconds)
     options.quota.seconds = options.simulated_disk == nullptr ? options.default_quota().seconds : kSlowDiskSeconds;
   if (command.count("--bytes") == 0) options.quota.bytes = options.default_quota().bytes;
@@ -305,6 +322,8 @@ void add_source_options(CLI::App& command, bench::SourceOptions& source) {
   CLI::Option* const like =
       add_servers(command, "--like", source.bootstrap_servers, "replay a sample of this cluster, which is only read")
           ->excludes("--partitions")
+          ->excludes("--scaling")
+          ->excludes("--backlog")
           ->excludes("--lifecycle-partitions");
   command.add_option("--topics", source.topics, "sample the topics whose whole name matches")
       ->type_name("REGEX")
@@ -423,6 +442,7 @@ CLI::App* add_compare_command(CLI::App& app, CompareCommand& command) {
       "Any workload option selects the case 'custom' instead of the standard cases.\n"
       "\nExamples:\n"
       "  braid compare --quick\n"
+      "  braid compare --scaling\n"
       "  braid compare --data /mnt/nvme --kafka-home /opt/kafka\n"
       "  braid compare --like kafka1:9092 --topics 'orders.*' --simulate-disk cloud\n"
       "  braid compare --partitions 12,600 --record-bytes 200 --compression lz4 --durable\n"

@@ -34,7 +34,6 @@ Consumers::Consumers(const Topic& topic, const ConsumeShape& shape, const Ledger
 Consumers::~Consumers() = default;
 
 Outcome<> Consumers::connect(Load& load, std::uint64_t expected_bytes, const Deadline& deadline) {
-  constexpr std::size_t kPartitionHeaderBytes = 64;
   consumers_.clear();
   for (const Leader& leader : topic_.leaders) {
     for (std::size_t first = 0; first < shape_.connections; ++first) {
@@ -44,7 +43,8 @@ Outcome<> Consumers::connect(Load& load, std::uint64_t expected_bytes, const Dea
       if (share.empty()) continue;
       const auto record_bytes = std::min<std::uint64_t>(
           {expected_bytes / shape_.connections, share.size() * kPartitionFetchBytes, kFetchBytes});
-      const ConnectionOptions options{.inbox_bytes = kInboxBytes + share.size() * kPartitionHeaderBytes + record_bytes};
+      const ConnectionOptions options{.inbox_bytes =
+                                          kInboxBytes + share.size() * kFetchPartitionHeaderBytes + record_bytes};
       consumers_.push_back(std::make_unique<Consumer>(*this, std::move(share)));
       TRY_DO(load.connect(leader.address, *consumers_.back(), options, deadline));
     }

@@ -22,11 +22,16 @@ PreparedRequest Fetcher::next() {
   std::vector<Request::FetchPartition> partitions;
   partitions.reserve(listed.size());  // the topics point into it
   std::vector<Request::FetchTopic> topics;
+  std::vector<std::int32_t> finished;
+  finished.reserve(listed.size());  // the forgotten topics point into it
   std::vector<Request::ForgottenTopic> forgotten;
   for (const FetchCursor* const cursor : listed) {
     const std::string_view name = cursor->topic->name;
     if (cursor->finished) {
-      if (session_id_ != 0) forgotten.push_back({.topic = name, .partitions = {&cursor->partition, 1}});
+      if (session_id_ == 0) continue;
+      finished.push_back(cursor->partition);
+      if (forgotten.empty() || forgotten.back().topic != name) forgotten.push_back({.topic = name});
+      forgotten.back().partitions = std::span(finished).last(forgotten.back().partitions.size() + 1);
       continue;
     }
     partitions.push_back(

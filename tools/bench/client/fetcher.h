@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <string_view>
@@ -11,6 +12,9 @@
 #include "tools/bench/client/topic.h"
 
 namespace braid::bench {
+
+/// A Fetch response takes at most this for each partition, besides its records.
+inline constexpr std::size_t kFetchPartitionHeaderBytes = 64;
 
 /// A consumer's position in one partition.
 struct FetchCursor {
@@ -35,6 +39,8 @@ class Fetcher : public Dialogue {
   double due() const final { return by_partition_.empty() ? kNever : 0; }
   PreparedRequest next() final;
   Outcome<> complete(ByteView frame) final;
+  /// Whether the next request is an incremental one.
+  bool has_session() const { return session_id_ != 0; }
 
  private:
   /// Gets each batch except control batches. The cursor has already passed it.

@@ -39,6 +39,7 @@ std::string equivalent_command(const CompareOptions& options) {
   std::string text = options.quick ? "braid compare --quick" : "braid compare";
   if (options.full) text += " --full";
   if (options.steady_state) text += " --steady-state";
+  if (options.scaling) text += " --scaling";
   if (options.host_network) text += " --host-network";
   if (options.sample) text += source_options_text(options.like);
   if (options.simulated_disk != nullptr) text += fmt::format(" --simulate-disk {}", options.simulated_disk->name);
@@ -54,11 +55,12 @@ std::string equivalent_command(const CompareOptions& options) {
   if (std::ranges::any_of(stages_of(options), &Stage::has_site_load) || options.steady_state)
     text += fmt::format(" --site-topics {} --site-rate {} --steady-seconds {} --read-seconds {}", options.site.topics,
                         options.site.records_per_second, steady_seconds, options.site.read_seconds);
+  if (options.site.backlog_bytes > 0) text += " --backlog " + size_option_text(options.site.backlog_bytes);
   if (options.has_given_seconds) text += fmt::format(" --seconds {}", options.quota.seconds);
   if (options.quota.bytes != options.default_quota().bytes) text += " --bytes " + size_option_text(options.quota.bytes);
   if (options.log_bytes != 0) text += " --log-bytes " + size_option_text(options.log_bytes);
   if (options.cell_seconds != defaults.cell_seconds) text += fmt::format(" --cell-seconds {}", options.cell_seconds);
-  if (!options.cases.empty()) text += fmt::format(" --cases {}", fmt::join(options.cases, ","));
+  if (!options.cases.empty() && !options.scaling) text += fmt::format(" --cases {}", fmt::join(options.cases, ","));
   if (std::ranges::count(options.cases, kCustomCase) > 0)
     text += fmt::format(" {}", workload_options(options.workload));
   if (!options.kafka_home.empty())
@@ -115,6 +117,10 @@ Outcome<Results> describe_comparison(const CompareOptions& options, const std::v
                   .simulated_disk = options.simulated_disk};
   results.disk_model = options.disk_model;
   results.read_seconds_min = options.read_seconds_min();
+  if (options.scaling) {
+    results.scaling = Scaling{};
+    for (const Stage& stage : stages_of(options)) results.scaling->partitions.push_back(stage.partitions);
+  }
   if (options.sample) results.traffic = options.sample->summary();
   for (std::size_t column = 0; column < ports.size(); ++column) {
     TRY(results.brokers.emplace_back(), describe_broker(options, column, ports[column]));

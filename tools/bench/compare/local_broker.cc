@@ -33,8 +33,10 @@ Outcome<> LocalBroker::run(const std::vector<std::string>& command) {
   return process_.start(command, directory_, log.number());
 }
 
+std::string LocalBroker::log() const { return read_text(path_of(kLogFile)); }
+
 Failure LocalBroker::exit_failure(int exit_code) const {
-  return {fmt::format("the broker exited with code {}: {}", exit_code, log_excerpt(read_text(path_of(kLogFile))))};
+  return {fmt::format("the broker exited with code {}: {}", exit_code, log_excerpt(log()))};
 }
 
 Outcome<> LocalBroker::set_up(const Deadline& deadline) {
@@ -169,6 +171,10 @@ Outcome<> LocalBroker::wait_until_unpaced(const Deadline& deadline) const {
 
 Outcome<std::uint64_t> LocalBroker::log_position(const Deadline& deadline) const {
   return metric(R"(braid_commitlog_appended_position{layout="commitlog"})", deadline);
+}
+
+Outcome<std::uint64_t> LocalBroker::relocated_bytes(const Deadline& deadline) const {
+  return metric("braid_cleaner_relocated_bytes_total", deadline);
 }
 
 Outcome<std::optional<std::uint64_t>> LocalBroker::fsync_count(const Deadline& deadline) const {

@@ -52,8 +52,13 @@ class LocalBroker {
   Outcome<std::uint64_t> metric(std::string_view series, const Deadline& deadline) const;
   /// The end of the CommitLog, which the broker must have.
   Outcome<std::uint64_t> log_position(const Deadline& deadline) const;
+  /// The bytes that Braid has relocated so far.
+  Outcome<std::uint64_t> relocated_bytes(const Deadline& deadline) const;
   /// The number of log fsyncs so far. None for Kafka, which publishes it only through JMX.
   Outcome<std::optional<std::uint64_t>> fsync_count(const Deadline& deadline) const;
+
+  /// The end of what the broker has logged.
+  std::string log() const;
 
   std::size_t column() const { return launch_.column; }
   std::string data_directory() const { return path_of(kDataFolder); }

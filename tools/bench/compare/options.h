@@ -1,6 +1,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -21,6 +22,10 @@ inline constexpr std::string_view kCustomCase = "custom";
 inline constexpr std::string_view kSiteCase = "site";
 inline constexpr std::string_view kSustainedCase = "sustained";
 
+/// The defaults of --scaling. With this backlog, each of 100,000 partitions has about ten records.
+inline constexpr std::array<std::int32_t, 4> kScalingPartitions = {kSitePartitions, 2400, 20'000, 100'000};
+inline constexpr std::uint64_t kScalingBacklogBytes = 1024 * kMiB;
+
 /// The options of `braid compare`. `braid compare --help` describes them.
 struct CompareOptions {
   std::string program = {};  // the absolute path of braid
@@ -35,6 +40,7 @@ struct CompareOptions {
   bool quick = false;
   bool full = false;
   bool steady_state = false;
+  bool scaling = false;
   std::vector<std::string> cases = {};        // empty: the standard ones
   std::vector<std::int32_t> partitions = {};  // empty: each case has its own counts
   std::vector<std::int32_t> lifecycle_partitions = {48};
@@ -62,6 +68,9 @@ struct CompareOptions {
   std::shared_ptr<const TrafficSample> sample = {};  // of `like`, once it has been read
 
   const std::string& data_parent() const { return data.empty() ? out : data; }
+
+  /// How long a record of the site may wait. --scaling expects some brokers to fail, and gives up on them sooner.
+  double site_timeout_seconds() const { return scaling ? std::min(timeout_seconds, 30.0) : timeout_seconds; }
 
   /// A shorter read is repeated or continued.
   double read_seconds_min() const { return steady_state ? site.read_seconds : 0; }

@@ -22,7 +22,9 @@ std::uint64_t disk_bytes_needed(const CompareOptions& options, std::size_t broke
     const auto partitions = static_cast<std::uint64_t>(stage.partitions);
     const std::uint64_t volume = std::max(options.quota.bytes, partitions * kBulkWorkload.produce.batch.batch_bytes);
     const std::vector<Case> cases = cases_of(options, stage);
-    std::uint64_t bytes = partitions * kBytesPerPartition + kPreallocatedBytes + tail_displacement_bytes(options);
+    // With --scaling, a broker whose partitions fill the disk has only reached a limit.
+    const std::uint64_t partition_bytes = options.scaling ? 0 : partitions * kBytesPerPartition;
+    std::uint64_t bytes = partition_bytes + kPreallocatedBytes + tail_displacement_bytes(options);
     if (stage.has_site_load()) {  // one broker at a time, which may hold relocated records twice
       const double rate = options.site.records_per_second;
       const double records = stage.kind == Stage::Kind::kSite ? site_seconds(options) * rate

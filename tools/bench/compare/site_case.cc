@@ -9,6 +9,7 @@
 #include "tools/bench/compare/minimum_size.h"
 #include "tools/bench/compare/reused_file.h"
 #include "tools/bench/compare/sample_cases.h"
+#include "tools/bench/compare/scaling_limit.h"
 #include "tools/bench/host/page_cache_limit.h"
 #include "tools/bench/report/rounds.h"
 #include "tools/bench/report/verdict.h"
@@ -29,6 +30,24 @@ constexpr ReadPhaseMetrics kReadPhaseMetrics[] = {
      "cold_topic_disk_reads", "cold_topic_read_amplification"},
     {kColdAllPhase, ReadSource::kDisk, "replay_rate", "replay_p99", "replay_p50", "replay_writes", "replay_disk_reads",
      "replay_read_amplification"}};
+
+constexpr double kRelocationWaitSecondsMax = 60;
+
+/// Waits until the hybrid relocates little more than the producers write. False if it does not get there in time.
+Outcome<bool> await_relocation(const LocalBroker& broker, const SiteOptions& options, const Deadline& deadline) {
+  constexpr double kCatchUpFactorMin = 1.5;
+  const double window_seconds = std::min(2.0, options.steady_seconds / 5);
+  const double end = seconds_now() + kRelocationWaitSecondsMax;
+  TRY(std::uint64_t relocated, broker.relocated_bytes(deadline));
+  while (seconds_now() < end) {
+    const double begin = seconds_now();
+    TRY_DO(deadline.poll("relocation", [&] { return seconds_now() > begin + window_seconds; }));
+    TRY(const std::uint64_t latest, broker.relocated_bytes(deadline));
+    const double records = ratio(latest - std::exchange(relocated, latest), kSiteRecordBytes);
+    if (records < kCatchUpFactorMin * options.records_per_second * (seconds_now() - begin)) return true;
+  }
+  return false;
+}
 
 double site_warm_up_seconds(const CompareOptions& options) {
   const double steady_seconds = options.site.steady_seconds;
@@ -74,6 +93,21 @@ void add_read_phase(Trial& trial, const SitePhase& phase, const ReadPhaseMetrics
          fmt::format("had {} writes, and the minimum is {}", phase.writes.count(), kSiteWritesMin));
 }
 
+/// Runs one step of a turn. With --scaling, it looks for the limit behind a failure, and leaves it in
+/// Trial::scaling_limit.
+template <class Run>
+auto run_diagnosed(Trial& trial, LimitDiagnosis::Step step, const Run& run) {
+  if (!trial.options.scaling) return run();
+  const LimitDiagnosis diagnosis(trial.broker, step);
+  const Deadline turn = trial.deadline;
+  if (step == LimitDiagnosis::Step::kCreation) trial.deadline = turn.within(2 * trial.options.site_timeout_seconds());
+  auto outcome = run();
+  trial.deadline = turn;
+  if (outcome.has_error() && interrupt_signal() == 0 && trial.time_limit.seconds_left() > 0)
+    trial.scaling_limit = diagnosis.limit_behind(outcome.error());
+  return outcome;
+}
+
 }  // namespace
 
 Outcome<std::vector<Topic>> create_site_topics(Trial& trial) {
@@ -91,7 +125,12 @@ SiteOptions site_options_of(Trial& trial) {
   SiteOptions options = trial.options.site;
   options.warm_up_seconds = site_warm_up_seconds(trial.options);
   options.has_long_reads = trial.options.steady_state;
-  options.timeout_seconds = trial.options.timeout_seconds;
+  options.timeout_seconds = trial.options.site_timeout_seconds();
+  options.has_large_backlog_batches = !has_commit_log(broker.column());
+  if (broker.column() == kHybridColumn)
+    options.await_background_work = [&trial](const Deadline& deadline) {
+      return await_relocation(trial.broker, trial.options.site, deadline);
+    };
   options.is_compacted = enables_compaction(trial.options.topic_configs);
   options.memory_bytes = broker.column() == kKafkaColumn ? 0 : tail_displacement_bytes(trial.options);
   options.sample = trial.options.sample.get();
@@ -108,10 +147,12 @@ double site_seconds(const CompareOptions& options) {
   site.has_long_reads = options.steady_state;
   const double displacement_seconds =
       ratio(tail_displacement_bytes(options), kSiteRecordBytes) / site.records_per_second;
-  const double read_seconds = std::min(site.read_seconds + kEvictionSeconds, site.steady_seconds);
-  const double replay_seconds = std::min(site.replay_seconds() + kEvictionSeconds, site.steady_seconds);
-  return site_warm_up_seconds(options) + std::min(displacement_seconds, site.steady_seconds) + read_seconds +
-         site.rounds * (site.steady_seconds + read_seconds + replay_seconds);
+  const double backlog_seconds = ratio(site.backlog_bytes, kSiteRecordBytes) / site.records_per_second;
+  const double written_seconds = site.steady_seconds + backlog_seconds;  // a read takes less time than the writes
+  const double read_seconds = std::min(site.read_seconds + kEvictionSeconds, written_seconds);
+  const double replay_seconds = std::min(site.replay_seconds() + kEvictionSeconds, written_seconds);
+  return backlog_seconds + site_warm_up_seconds(options) + std::min(displacement_seconds, site.steady_seconds) +
+         read_seconds + site.rounds * (site.steady_seconds + read_seconds + replay_seconds);
 }
 
 Outcome<Samples> measure_site(Trial& trial) {
@@ -122,9 +163,11 @@ Outcome<Samples> measure_site(Trial& trial) {
   if (reuses_file) {
     TRY_DO(enter_reused_file(trial));
   }
-  TRY(std::vector<Topic> topics, create_site_topics(trial));
+  const auto create = [&] { return create_site_topics(trial); };
+  TRY(std::vector<Topic> topics, run_diagnosed(trial, LimitDiagnosis::Step::kCreation, create));
+  const auto run = [&] { return run_site(broker.admin(), topics, options, trial.deadline, [](const std::string&) {}); };
   TRY(const auto fsyncs_before, broker.fsync_count(trial.deadline));
-  TRY(SiteResult site, run_site(broker.admin(), std::move(topics), options, trial.deadline, [](const std::string&) {}));
+  TRY(SiteResult site, run_diagnosed(trial, LimitDiagnosis::Step::kTraffic, run));
   TRY(const auto fsyncs_after, broker.fsync_count(trial.deadline));
   const std::uint64_t cached_bytes = PageCacheLimit(options.process, options.data_directory, site.bytes).stop();
   if (reuses_file) {
@@ -134,6 +177,7 @@ Outcome<Samples> measure_site(Trial& trial) {
   trial.require(options.steady_seconds, kSiteSecondsMin, "s of steady writes");
   Samples samples{{"replay_cached", 100 * ratio(cached_bytes, site.bytes)}};
   if (fsyncs_before) samples.emplace_back("replay_fsyncs", ratio(*fsyncs_after - *fsyncs_before, site.requests));
+  if (site.anonymous_bytes_max) samples.emplace_back("site_memory", to_mib(*site.anonymous_bytes_max));
   if (site.write_amplification) samples.emplace_back("site_write_amplification", *site.write_amplification);
   trial.require_own_io(site.bytes_are_own, "site_write_amplification");
   for (const SitePhase& phase : site.phases) {

@@ -6,9 +6,11 @@
 #include <utility>
 
 #include "tools/bench/compare/jvm_warm_up.h"
+#include "tools/bench/compare/scaling_limit.h"
 #include "tools/bench/compare/site_case.h"
 #include "tools/bench/host/machine_load.h"
 #include "tools/bench/report/metrics.h"
+#include "tools/bench/report/scaling_output.h"
 #include "tools/bench/report/verdict.h"
 
 namespace braid::bench {
@@ -30,7 +32,9 @@ StageRun::StageRun(const CompareOptions& options, const Stage& stage, const Dead
 void StageRun::add_broker(LocalBroker& broker) {
   entrants_.push_back(std::make_unique<Entrant>(Entrant{.trial = {options_, stage_.partitions, broker, time_limit_}}));
   entrants_.back()->trial.bulk_fills_log = bulk_fills_log(options_, stage_);
-  entrants_.back()->is_absent = !takes_part(options_, broker.column());
+  const bool has_stopped =
+      results_.scaling && std::ranges::count(results_.scaling->limits, broker.column(), &ScalingLimit::column) > 0;
+  entrants_.back()->is_absent = has_stopped || !takes_part(options_, broker.column());
   entrants_.back()->trial.notify = [this, name = kColumnTitles[broker.column()]](const std::string& line) {
     notify_(fmt::format("{}, {}: {}", partitions_text(stage_.partitions), name, line));
   };
@@ -168,14 +172,23 @@ Outcome<> StageRun::take_turn(const Case& experiment, Entrant& entrant) {
 void StageRun::take_site_turn(const Case& experiment, Entrant& entrant, int round) {
   Trial& trial = entrant.trial;
   attempt(entrant, [&]() -> Outcome<> {
+    if (options_.scaling && trial.broker.column() == kKafkaColumn)
+      trial.scaling_limit = foreseen_kafka_limit(stage_.partitions);
+    if (trial.scaling_limit) return {};
     TRY_DO(start(trial));
     // Each round gets the timeout, because a broker that is seconds behind prolongs every phase and every eviction.
     trial.deadline = step_deadline(site_seconds(options_) + (options_.site.rounds - 1) * options_.timeout_seconds);
-    TRY_DO(take_turn(experiment, entrant));
+    if (Outcome<> taken = take_turn(experiment, entrant); taken.has_error() && !trial.scaling_limit) return taken;
     if (trial.site)
       results_.sites.push_back({trial.broker.column(), stage_.partitions, round, *std::exchange(trial.site, {})});
     return {};
   });
+  if (trial.scaling_limit && results_.scaling) {
+    trial.scaling_limit->column = trial.broker.column();
+    trial.scaling_limit->partitions = stage_.partitions;
+    notify_(limit_sentence(results_.scaling->limits.emplace_back(*trial.scaling_limit)));
+    entrant.is_absent = true;
+  }
   if (const Outcome<> removed = trial.broker.discard(); removed.has_error() && entrant.error.empty())
     entrant.error = removed.error().message;
 }
@@ -231,6 +244,7 @@ void StageRun::report(const Case& experiment, const std::set<std::size_t>& marke
     std::map<std::string_view, std::string> marks;  // with the first reason of each
     for (const Metric& metric : all_metrics()) {
       if (metric.case_name != experiment.name) continue;
+      if (options_.site.backlog_bytes > 0 && metric.id.starts_with(kLaggingPhase)) continue;
       Cell& cell = results_.series[metric.id][stage_.partitions][column];
       Cell status = status_of(metric, *entrants_[column]);
       status.samples = std::move(cell.samples);

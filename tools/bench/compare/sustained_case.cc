@@ -33,7 +33,7 @@ double site_mib_per_second(double records_per_second) { return records_per_secon
 
 Outcome<RateAttempt> attempt_rate(Trial& trial, double records_per_second) {
   LocalBroker& broker = trial.broker;
-  const auto relocated_bytes = [&] { return broker.metric("braid_cleaner_relocated_bytes_total", trial.deadline); };
+  const auto relocated_bytes = [&] { return broker.relocated_bytes(trial.deadline); };
   const bool relocates = broker.column() == kHybridColumn;
   TRY(std::vector<Topic> topics, create_site_topics(trial));
   TRY(const std::uint64_t relocated_before, relocates ? relocated_bytes() : Outcome<std::uint64_t>(0U));
@@ -45,6 +45,7 @@ Outcome<RateAttempt> attempt_rate(Trial& trial, double records_per_second) {
   options.steady_seconds = trial.options.sustained_seconds;
   options.warm_up_seconds = options.steady_seconds / 20;
   options.rounds = 1;
+  options.backlog_bytes = 0;
   options.steady_only = true;
   options.watch = [&](const SiteProgress& progress) -> Outcome<bool> {
     lags.push_back(progress.lag_seconds);

@@ -57,8 +57,9 @@ struct Trial {
   double disk_bytes_per_byte = 0;     // of the latest measured read
   std::vector<WarmUp> warm_ups = {};  // that the results do not have yet
 
-  std::optional<SiteResult> site = {};          // of the latest round of the site
-  std::map<std::string_view, Cell> marks = {};  // that apply to single metrics, by id
+  std::optional<SiteResult> site = {};             // of the latest round of the site
+  std::optional<ScalingLimit> scaling_limit = {};  // with --scaling, what made that round fail
+  std::map<std::string_view, Cell> marks = {};     // that apply to single metrics, by id
   Notify notify = {};
 
   /// Notes a shortfall if `actual` is below `minimum`. `unit` follows both numbers in the message.

@@ -13,7 +13,7 @@ std::string comparison_html(const Results& results) {
   }
   return fmt::format(fmt::runtime(embedded::kReportPage), fmt::arg("style", embedded::kReportStyle),
                      fmt::arg("results", data), fmt::arg("chart_library", embedded::kChartLibrary),
-                     fmt::arg("script", embedded::kReportScript));
+                     fmt::arg("script", embedded::kReportScript), fmt::arg("scaling_script", embedded::kScalingScript));
 }
 
 }  // namespace braid::bench

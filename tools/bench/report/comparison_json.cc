@@ -5,6 +5,7 @@
 #include "tools/bench/report/answer.h"
 #include "tools/bench/report/comparison_output.h"
 #include "tools/bench/report/recommendation.h"
+#include "tools/bench/report/scaling_output.h"
 #include "tools/bench/report/site_output.h"
 #include "tools/bench/report/verdict.h"
 
@@ -260,6 +261,7 @@ std::string comparison_json(const Results& results) {
       {"disk_model", results.disk_model.empty() ? json::value() : json::value(printable(results.disk_model))},
       {"read_seconds_min", results.read_seconds_min},
       {"sites", sites_json(results.sites)},
+      {"scaling", scaling_json(results)},
       {"traffic", traffic_json(results.traffic)},
       {"metrics", std::move(metrics)}};
   return json::serialize(document) + "\n";

@@ -9,6 +9,7 @@
 #include "tools/bench/report/answer.h"
 #include "tools/bench/report/comparison_output.h"
 #include "tools/bench/report/recommendation.h"
+#include "tools/bench/report/scaling_output.h"
 #include "tools/bench/report/verdict.h"
 
 namespace braid::bench {
@@ -125,6 +126,7 @@ std::string comparison_text(const Results& results, bool with_details) {
   std::string text;
   if (results.traffic && with_details) text += traffic_text(*results.traffic);
   if (with_details) text += details_text(results);
+  for (const std::string& sentence : scaling_sentences(results)) text += paragraph_text(sentence);
   for (const std::string& failure : results.failures)
     text += fmt::format("No result: {}\n", protocol::printable(failure));
   for (const std::string& warning : results.warnings) text += paragraph_text("Warning: " + warning);

@@ -95,6 +95,20 @@ struct SiteTurn {
   SiteResult result = {};
 };
 
+/// What kept a broker from running a partition count of --scaling. It is not tried at higher counts.
+struct ScalingLimit {
+  std::string_view name = {};  // such as "open files"
+  std::string evidence = {};
+  bool is_machine_setting = false;  // the broker might run on a machine that allows more
+  std::size_t column = 0;
+  std::int32_t partitions = 0;
+};
+
+struct Scaling {
+  std::vector<std::int32_t> partitions = {};  // ascending
+  std::vector<ScalingLimit> limits = {};
+};
+
 /// Everything that a comparison reports.
 struct Results {
   std::string started_at = {};
@@ -120,6 +134,7 @@ struct Results {
   std::string disk_model = {};      // empty for a real device
   std::vector<SiteTurn> sites = {};
   double read_seconds_min = 0;  // with --steady-state
+  std::optional<Scaling> scaling = {};
 };
 
 }  // namespace braid::bench

@@ -76,6 +76,12 @@ std::string site_text(const SiteResult& site) {
   }
   text += fmt::format("  {} writes per second, in batches of {} bytes on average.\n",
                       number_text(site.offered_per_second), number_text(ratio(site.bytes, site.batches)));
+  if (site.backlog_bytes > 0)
+    text += fmt::format("  The backlog has {} MiB, and was written in {} s.\n", number_text(to_mib(site.backlog_bytes)),
+                        number_text(site.backlog_seconds));
+  if (site.anonymous_bytes_max)
+    text += fmt::format("  The broker's anonymous memory peaked at {} MiB.\n",
+                        number_text(to_mib(*site.anonymous_bytes_max)));
   if (site.write_amplification)
     text += fmt::format("  The disk wrote {} bytes per byte.\n", number_text(*site.write_amplification));
   if (site.reconnects > 0) text += fmt::format("  Reconnected {} time(s) to follow the leaders.\n", site.reconnects);
@@ -103,6 +109,9 @@ boost::json::object site_json(const SiteResult& site) {
                              {"phases", std::move(phases)},
                              {"timeline", std::move(timeline)}};
   if (site.write_amplification) object["write_amplification"] = *site.write_amplification;
+  if (site.backlog_bytes > 0)
+    object["backlog"] = boost::json::object{{"bytes", site.backlog_bytes}, {"seconds", site.backlog_seconds}};
+  if (site.anonymous_bytes_max) object["anonymous_bytes_max"] = *site.anonymous_bytes_max;
   if (site.has_reused_file) object["reused_file"] = *site.has_reused_file;
   return object;
 }

@@ -28,7 +28,10 @@ class BacklogReader::Session final : public Fetcher {
     return {};
   }
 
-  void finish_response(double /*sent_at*/, double now) override { phase_.read_seconds = now - reader_.begin_; }
+  void finish_response(double /*sent_at*/, double now) override {
+    phase_.read_seconds = now - reader_.begin_;
+    if (!has_session()) reader_.lacked_session_ = true;
+  }
 
   BacklogReader& reader_;
   SitePhase& phase_;
@@ -80,7 +83,9 @@ Outcome<> BacklogReader::read(SitePhase& phase, double seconds, const std::funct
     }
     std::deque<Session> sessions;
     for (const auto& [name, assignment] : by_leader) {
-      const ConnectionOptions options{.inbox_bytes = kMiB + std::min<std::size_t>(assignment.bytes, kFetchBytes)};
+      const std::size_t header_bytes = kMiB + assignment.cursors.size() * kFetchPartitionHeaderBytes;
+      const ConnectionOptions options{.inbox_bytes =
+                                          header_bytes + std::min<std::size_t>(assignment.bytes, kFetchBytes)};
       TRY_DO(
           load.connect(assignment.address, sessions.emplace_back(*this, assignment.cursors, phase), options, deadline));
     }

@@ -22,6 +22,8 @@ class BacklogReader {
   /// connected.
   Outcome<> read(SitePhase& phase, double seconds, const std::function<void()>& on_start, const Deadline& deadline);
   std::uint64_t reconnects() const { return reconnects_; }
+  /// Whether a response came without an incremental fetch session.
+  bool lacked_session() const { return lacked_session_; }
 
  private:
   class Session;
@@ -39,6 +41,7 @@ class BacklogReader {
   std::vector<std::vector<Cursor>> cursors_;  // by topic and partition
   std::size_t unfinished_ = 0;
   std::uint64_t reconnects_ = 0;
+  bool lacked_session_ = false;
   double begin_ = kNever;
 };
 

@@ -8,6 +8,7 @@
 #include <future>
 #include <utility>
 
+#include "tools/bench/host/memory_peak.h"
 #include "tools/bench/host/page_cache_limit.h"
 #include "tools/bench/site/backlog_reader.h"
 
@@ -40,7 +41,9 @@ class SiteRun {
         producers_(topics_, options) {}
 
   Outcome<SiteResult> run() {
+    const MemoryPeak memory(options_.process);
     TRY_DO(producers_.initialize(step()));
+    TRY_DO(write_backlog());
     TRY_DO(sync());
     // The producers get a thread of their own, or checking a large Fetch response would count as their latency.
     std::future<Outcome<>> writing = std::async(std::launch::async, [this] {
@@ -55,6 +58,7 @@ class SiteRun {
     if (phases.has_error()) return phases.error();
     TRY_DO(verify_ends());
     producers_.report(result_);
+    result_.anonymous_bytes_max = memory.anonymous_bytes();
     if (!is_local())
       note(
           "The disk was not measured and no file was evicted from the page cache. Both need --data and a local "
@@ -90,7 +94,22 @@ class SiteRun {
     return OwnIo{io.device->read_bytes, io.device->written_bytes};
   }
 
+  Outcome<> write_backlog() {
+    if (options_.backlog_bytes == 0) return {};
+    notify_(fmt::format("writing a backlog of {:.0f} MiB", to_mib(options_.backlog_bytes)));
+    const double begin = seconds_now();
+    TRY_DO(producers_.write_backlog(deadline_));
+    result_.backlog_seconds = seconds_now() - begin;
+    result_.backlog_bytes = producers_.acknowledged_bytes();
+    backlog_ends_ = producers_.ends();
+    return {};
+  }
+
   Outcome<> run_phases() {
+    if (backlog_ends_ && options_.await_background_work) {
+      TRY(const bool has_ended, options_.await_background_work(deadline_));
+      if (!has_ended) note("The broker was still relocating the backlog when the steady phase began.");
+    }
     TRY_DO(settle(options_.warm_up_seconds));
     if (!options_.watch) {  // a rate that is too high would pile up meanwhile, with nothing to end the run
       TRY_DO(sync());       // or the writes of the warm-up would be counted later
@@ -103,16 +122,18 @@ class SiteRun {
       TRY_DO(run_steady());
     }
     const auto [lagging, cold] = site_topics_to_read(topics_.size(), options_.sample);
-    if (!options_.steady_only) {
+    if (!options_.steady_only && !backlog_ends_) {
       SitePhase phase{.name = kLaggingPhase};
       TRY_DO(read(phase, lagging, 1, producers_.ends()));
       TRY_DO(end_phase(std::move(phase)));
     }
     // The cold reads end here, and wait until newer records have displaced these from the broker's own memory. Earlier
     // ends would save that wait, but would waste the read-ahead of a log per partition on records beyond them.
-    const PartitionEnds ends = producers_.ends();
+    const PartitionEnds ends = backlog_ends_ ? *backlog_ends_ : producers_.ends();
     if (!options_.steady_only) {
-      const double seconds = static_cast<double>(options_.memory_bytes) / producers_.offered_bytes_per_second();
+      const std::uint64_t newer_bytes = backlog_ends_ ? producers_.acknowledged_bytes() - result_.backlog_bytes : 0;
+      const std::uint64_t missing_bytes = options_.memory_bytes - std::min(options_.memory_bytes, newer_bytes);
+      const double seconds = static_cast<double>(missing_bytes) / producers_.offered_bytes_per_second();
       TRY_DO(keep_writing_until(seconds_now() + std::min(seconds, result_.phases.front().seconds)));
     }
     // A broker that does not fsync has yet to write much of what it has acknowledged.
@@ -172,6 +193,8 @@ class SiteRun {
     const double seconds = phase.name == kColdAllPhase ? options_.replay_seconds() : options_.read_seconds;
     TRY_DO(reader.read(phase, seconds, on_start, step(seconds)));
     result_.reconnects += reader.reconnects();
+    if (reader.lacked_session())
+      note("The broker declined a fetch session, so each request listed all its partitions.");
     return {};
   }
 
@@ -258,6 +281,7 @@ class SiteRun {
   const Notify& notify_;
   SiteProducers producers_;
   SiteResult result_;
+  std::optional<PartitionEnds> backlog_ends_;
   bool is_abandoned_ = false;  // SiteOptions::watch has stopped the producers
   double origin_ = 0;
   double reported_at_ = seconds_now();

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "tools/bench/sample/traffic_sample.h"
@@ -16,6 +17,8 @@ namespace braid::bench {
 
 inline constexpr std::int32_t kSitePartitions = 120;
 inline constexpr std::uint64_t kSiteRecordBytes = kKiB;
+/// Begins the message of a run that failed because the broker fell behind the producers.
+inline constexpr std::string_view kSiteLagFailure = "a record was not acknowledged within";
 
 /// How far the producers are.
 struct SiteProgress {
@@ -36,6 +39,14 @@ struct SiteOptions {
   bool has_long_reads = false;
   /// Optional, and only with `steady_only`. It is called at even intervals, and ends the run by returning false.
   std::function<Outcome<bool>(const SiteProgress&)> watch = {};
+  /// The values that are written as fast as possible before the warm-up. With a backlog, the cold reads read exactly
+  /// that, and there is no lagging read.
+  std::uint64_t backlog_bytes = 0;
+  /// Otherwise the backlog's requests and batches are as small as the steady ones. A log per partition would need an
+  /// fsync for each, and stores a partition's records together whatever their batches.
+  bool has_large_backlog_batches = false;
+  /// Optional. It waits for the background work that the backlog has caused, and returns false if that goes on.
+  std::function<Outcome<bool>(const Deadline&)> await_background_work = {};
   bool steady_only = false;
   bool until_input = false;  // standard input ends the steady phase early
   bool verify = true;
@@ -50,8 +61,11 @@ struct SiteOptions {
   std::function<Outcome<>(const Deadline&)> await_unmapped = {};  // for when mapped pages cannot be evicted
 
   /// The limit for the cold read of all topics. A broker that reads ahead in every partition uses those bytes only
-  /// later, so a short read understates its rate.
-  double replay_seconds() const { return has_long_reads ? 4 * read_seconds : read_seconds; }
+  /// later, so a short read understates its rate. A backlog should be read to its end for the same reason.
+  double replay_seconds() const {
+    if (backlog_bytes > 0) return 10 * read_seconds;
+    return has_long_reads ? 4 * read_seconds : read_seconds;
+  }
 };
 
 /// Divides the partitions evenly among at most `topics` topics.

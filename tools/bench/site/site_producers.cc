@@ -13,6 +13,10 @@ namespace {
 
 constexpr double kSiteLingerSeconds = 0.005;
 constexpr std::uint64_t kSiteKeysPerPartition = 1000;
+/// The backlog's records that are scheduled and not acknowledged.
+constexpr std::size_t kBacklogWindowRecords = 32'768;
+constexpr std::size_t kLargeRequestRecords = 2048;
+constexpr std::uint64_t kLargeBatchRecordsMax = 256;
 
 }  // namespace
 
@@ -33,7 +37,11 @@ class SiteProducers::Sender final : public Dialogue {
 
   double due() const override {
     if (!ready_.empty()) return 0;
-    return arrivals_.empty() ? kNever : group_.due_time(arrivals_.front().number) + kSiteLingerSeconds;
+    if (arrivals_.empty()) return kNever;
+    if (!group_.is_writing_backlog()) return group_.due_time(arrivals_.front().number) + kSiteLingerSeconds;
+    // A connection that is ahead of the others waits for a full request.
+    const bool is_ahead = arrivals_.front().number > group_.oldest_ + kBacklogWindowRecords / 2;
+    return is_ahead && arrivals_.size() < group_.backlog_records_per_request() ? kNever : 0;
   }
 
   PreparedRequest next() override {
@@ -48,6 +56,7 @@ class SiteProducers::Sender final : public Dialogue {
       Batch& batch = partition.in_flight.back();
       if (batch.bytes.empty()) group_.encode_batch(partition, batch);
       bytes += batch.bytes.size();
+      if (sent.empty() || group_.partitions_[*sent.rbegin()].topic != partition.topic) ++group_.topic_runs_;
       batches.push_back({partition.index, ByteView(batch.bytes), group_.topics_[partition.topic].name});
       sent.insert(*each);
       each = partition.unsent.empty() ? ready_.erase(each) : std::next(each);
@@ -77,7 +86,11 @@ class SiteProducers::Sender final : public Dialogue {
   /// Batches the arrivals that are due. All earlier batches have been sent.
   void fill_batches() {
     const double now = seconds_now();
-    for (; !arrivals_.empty() && group_.due_time(arrivals_.front().number) <= now; arrivals_.pop_front()) {
+    const auto is_due = [&](std::size_t taken) {
+      return group_.is_writing_backlog() ? taken < group_.backlog_records_per_request()
+                                         : group_.due_time(arrivals_.front().number) <= now;
+    };
+    for (std::size_t taken = 0; !arrivals_.empty() && is_due(taken); ++taken, arrivals_.pop_front()) {
       const Arrival& arrival = arrivals_.front();
       std::list<Batch>& unsent = group_.partitions_[arrival.partition].unsent;
       if (unsent.empty() || arrival.sampled != nullptr || unsent.back().arrivals.size() == kSiteBatchRecordsMax)
@@ -134,21 +147,29 @@ Outcome<> SiteProducers::initialize(const Deadline& deadline) {
   return {};
 }
 
+Outcome<> SiteProducers::write_backlog(const Deadline& deadline) {
+  backlog_records_ = (options_.backlog_bytes + kSiteRecordBytes - 1) / kSiteRecordBytes;
+  Outcome<> written = run(deadline);
+  backlog_records_ = 0;
+  acknowledged_until_ = 0;  // the backlog was ahead of its schedule
+  return written;
+}
+
 Outcome<> SiteProducers::run(const Deadline& deadline) {
-  begin_ = seconds_now();
+  begin_ = seconds_now() - static_cast<double>(oldest_) / rate_;
   const auto seconds_left = [&] { return due_time(oldest_) + options_.timeout_seconds - seconds_now(); };
   const auto done = [&] {
     schedule_arrivals();
-    return seconds_left() <= 0 || (stopping_ && acknowledged_.empty());
+    return seconds_left() <= 0 || (has_scheduled_all() && acknowledged_.empty());
   };
   const auto session = [&](Load& load) -> Outcome<> {
     if (seconds_left() > 0) {
       TRY_DO(connect(load, deadline.within(seconds_left())));
       TRY_DO(load.run_until(done, deadline));
     }
-    if (stopping_ && acknowledged_.empty()) return {};
-    return Failure{fmt::format("a record was not acknowledged within {} s; lower the rate or raise --timeout",
-                               options_.timeout_seconds)};
+    if (has_scheduled_all() && acknowledged_.empty()) return {};
+    return Failure{
+        fmt::format("{} {} s; lower the rate or raise --timeout", kSiteLagFailure, options_.timeout_seconds)};
   };
   return retry_in_cluster(admin_.is_cluster(), reconnects_, session);
 }
@@ -182,10 +203,28 @@ Outcome<> SiteProducers::connect(Load& load, const Deadline& deadline) {
   return {};
 }
 
+std::size_t SiteProducers::backlog_records_per_request() const {
+  if (options_.has_large_backlog_batches) return kLargeRequestRecords;
+  // A steady request has the record that began the linger, and those that became due during it.
+  return 1 + static_cast<std::size_t>(rate_ * kSiteLingerSeconds) / senders_.size();
+}
+
+std::size_t SiteProducers::partition_of(std::uint64_t number) {
+  if (!is_writing_backlog() || !options_.has_large_backlog_batches) return placement_.below(partitions_.size());
+  // The partitions take turns, and each gets the same number of them.
+  const std::uint64_t turns = partitions_.size() * (1 + backlog_records_ / partitions_.size() / kLargeBatchRecordsMax);
+  return number * turns / backlog_records_ % partitions_.size();
+}
+
 void SiteProducers::schedule_arrivals() {
   const double horizon = seconds_now() + kWaitSliceSeconds;  // the Load may sleep for that long
-  while (!stopping_ && acknowledged_.size() < kSiteArrivalsMax && due_time(oldest_ + acknowledged_.size()) < horizon) {
-    Arrival arrival{oldest_ + acknowledged_.size(), placement_.below(partitions_.size()), nullptr};
+  const auto has_room = [&] {
+    if (is_writing_backlog()) return acknowledged_.size() < kBacklogWindowRecords;
+    return acknowledged_.size() < kSiteArrivalsMax && due_time(oldest_ + acknowledged_.size()) < horizon;
+  };
+  while (!has_scheduled_all() && has_room()) {
+    const std::uint64_t number = oldest_ + acknowledged_.size();
+    Arrival arrival{number, partition_of(number), nullptr};
     if (replay_) {
       const ReplaySchedule::Entry entry = replay_->next();
       arrival.partition = first_partitions_[entry.topic] + static_cast<std::size_t>(entry.partition);
@@ -260,6 +299,8 @@ void SiteProducers::report(SiteResult& result) const {
   result.offered_per_second = rate_;
   result.requests = requests_;
   result.batches = batches_;
+  result.topic_runs = topic_runs_;
+  result.topics = topics_.size();
   result.bytes = bytes_;
   result.reconnects += reconnects_;
 }

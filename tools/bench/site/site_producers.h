@@ -36,6 +36,9 @@ class SiteProducers {
 
   /// Gets the producer ids.
   Outcome<> initialize(const Deadline& deadline);
+  /// Writes SiteOptions::backlog_bytes, each request as soon as there is room for it. Only before run(). Like run(), it
+  /// fails if the broker falls behind the schedule by the timeout.
+  Outcome<> write_backlog(const Deadline& deadline);
   /// Writes until stop(), and then waits for the acknowledgements.
   Outcome<> run(const Deadline& deadline);
   /// Adds the latencies and totals to a result that has its phases. Only after run() has returned.
@@ -86,6 +89,12 @@ class SiteProducers {
 
   double due_time(std::uint64_t number) const { return begin_ + static_cast<double>(number) / rate_; }
   Outcome<> connect(Load& load, const Deadline& deadline);
+  bool is_writing_backlog() const { return backlog_records_ > 0; }
+  bool has_scheduled_all() const {
+    return is_writing_backlog() ? oldest_ + acknowledged_.size() == backlog_records_ : stopping_.load();
+  }
+  std::size_t backlog_records_per_request() const;
+  std::size_t partition_of(std::uint64_t number);
   void schedule_arrivals();
   void encode_batch(Partition& partition, Batch& batch);
   Outcome<> acknowledge(Partition& partition, std::int64_t base_offset, double now);
@@ -107,12 +116,14 @@ class SiteProducers {
   protocol::RecordBatchBuilder builder_;
   protocol::Compressor compressor_;
   double begin_ = 0;
-  std::uint64_t oldest_ = 0;       // the first arrival that is not acknowledged
-  std::deque<bool> acknowledged_;  // for it and all later ones that are scheduled
-  std::vector<Window> windows_;    // by phase
+  std::uint64_t backlog_records_ = 0;  // 0 outside write_backlog()
+  std::uint64_t oldest_ = 0;           // the first arrival that is not acknowledged
+  std::deque<bool> acknowledged_;      // for it and all later ones that are scheduled
+  std::vector<Window> windows_;        // by phase
   std::vector<Latencies> timeline_;
   std::uint64_t requests_ = 0;
   std::uint64_t batches_ = 0;
+  std::uint64_t topic_runs_ = 0;
   std::uint64_t reconnects_ = 0;
 
   std::atomic<bool> stopping_{false};
