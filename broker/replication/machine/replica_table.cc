@@ -113,6 +113,10 @@ void ReplicaTable::progressed(storage::LogPosition written, storage::LogPosition
 }
 
 LogLatency::Sample ReplicaTable::WaitQueue::sample(std::int64_t minor_bytes) {
+  if (!waits.empty()) {  // shared bytes that the log has passed without a wait do not belong to this one
+    const std::int64_t remaining_bytes = std::max<std::int64_t>(waits.front().position.value - timed.value, 0);
+    timed_shared_bytes = std::max(timed_shared_bytes, waits.front().shared_bytes - remaining_bytes);
+  }
   const storage::LogPosition awaited = waits.empty() ? reached : waits.back().position;
   const bool has_ended = reached != timed;
   const storage::LogPosition end = has_ended ? reached : awaited;

@@ -1,0 +1,43 @@
+#include "broker/replication/machine/replica_table.h"
+
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <cstdint>
+
+namespace braid::broker::replica_table_test {
+
+using namespace std::chrono_literals;
+using storage::LogPosition;
+
+TEST(ReplicaTable, BatchesThatWereFsyncedEarlierDoNotMakeTheFsyncOfACopySlow) {
+  constexpr std::int64_t kBytes = 10 << 20;
+  for (const bool is_copy : {true, false}) {
+    ReplicaTable table;
+    TrackedReplica replica;
+    replica.state.fsync = false;
+    LogPosition end;
+    const auto pass = [&](std::chrono::nanoseconds time) {
+      table.time_waits(time, {}, {10ms, 10ms}, {});
+      table.release_waits();
+    };
+    const auto append = [&](bool is_shared) {
+      end.value += kBytes;
+      table.await_write(replica, end, is_shared ? kBytes : 0);
+    };
+    for (int round = 0; round < 3; ++round) {
+      append(true);
+      table.progressed(end, end);  // nothing waited for this fsync
+      pass(1ms);
+      table.await_fsync(replica, LogPosition{++end.value}, false);
+      append(!is_copy);
+      if (!is_copy) table.await_fsync(replica, end, false);
+      pass(1ms);
+      table.progressed(end, end);
+      pass(2s);
+    }
+    EXPECT_EQ(table.has_slow_log(), !is_copy);
+  }
+}
+
+}  // namespace braid::broker::replica_table_test
