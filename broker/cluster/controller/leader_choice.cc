@@ -39,16 +39,26 @@ BrokerId best_of_equal_logs(const PartitionState& state, const BrokerIds& tied, 
   return first_live_replica(state, intact.empty() ? tied : intact, brokers);
 }
 
+/// Whether a replica may have been reset, and still wait for its producer state. A new one may have kept such a log
+/// from an earlier assignment, but it is needed to expose a disk snapshot.
+bool may_lack_producers(const PartitionState& state, BrokerId broker) {
+  if (broker == state.last_leader) return false;
+  const bool is_new = has_broker(state.adding, broker) && !is_candidate(state, broker);
+  return has_broker(state.recovering, broker) || (is_new && state.unverified.empty());
+}
+
 LeaderChoice most_up_to_date(const PartitionState& state, ElectionKind kind, const BrokerStatuses& brokers) {
+  // What a refused leader has acknowledged is lost.
+  if (kind == ElectionKind::kClean && state.refusal.divergent_epoch >= 0) kind = ElectionKind::kLastResort;
   std::vector<ReplicaVote> votes = state.votes;
-  std::erase_if(votes, [&](const ReplicaVote& vote) { return is_divergent(state, vote); });
+  std::erase_if(votes, [&](const ReplicaVote& vote) {
+    return kind == ElectionKind::kClean ? may_lack_producers(state, vote.broker) : is_divergent(state, vote);
+  });
   if (votes.empty()) votes = state.votes;
   const ReplicaVote best = std::ranges::min(votes, is_ahead_of);
   BrokerIds tied;
   for (const ReplicaVote& vote : votes)
     if (!is_ahead_of(best, vote)) tied.push_back(vote.broker);
-  // What a refused leader has acknowledged is lost.
-  if (kind == ElectionKind::kClean && state.refusal.divergent_epoch >= 0) kind = ElectionKind::kLastResort;
   return {best_of_equal_logs(state, tied, brokers), kind, best.end_offset};
 }
 

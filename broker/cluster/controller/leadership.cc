@@ -109,7 +109,7 @@ class LeadershipEdit {
         release_for_repair(sender);
         break;
       case ReplicaProposal::Kind::kOutdated:
-        if (is_current && !from_current_leader) mark_recovering(sender);
+        if (is_current && !from_current_leader) release_for_reset(sender);
         break;
       case ReplicaProposal::Kind::kRefusal:
         if (!electing() && sender != state_.leader) refuse_leader(proposal.refusal);
@@ -240,6 +240,13 @@ class LeadershipEdit {
     if (replica == state_.leader) return hand_over(best_successor());
     mark_recovering(replica);
     raise_leader_epoch();  // the leader must forget what the replica has acknowledged
+  }
+
+  /// A replica that is recovering already asks because the leader may be about to add it to the ISR.
+  void release_for_reset(BrokerId replica) {
+    if (has_broker(state_.isr, replica) || has_broker(state_.recovering, replica))
+      raise_leader_epoch();  // the leader must forget what the replica has acknowledged
+    mark_recovering(replica);
   }
 
   // -- elections

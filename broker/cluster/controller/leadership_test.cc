@@ -142,6 +142,37 @@ TEST(Leadership, ARefusedLeaderAndItsFollowersLoseDespiteTheirHigherEpochs) {
   EXPECT_EQ(cluster.election, ElectionKind::kLastResort);
 }
 
+TEST(Leadership, AnOutdatedReplicaCostsALeaderEpochOnlyIfTheLeaderMayCountOnIt) {
+  Fixture cluster(ReplicationMode::kSync);
+  const auto raises_epoch = [&](BrokerId sender) {
+    const std::int32_t epoch = cluster.state.leader_epoch;
+    cluster.propose(Kind::kOutdated, sender);
+    return cluster.state.leader_epoch > epoch;
+  };
+  cluster.propose(Kind::kChangeIsr, 1, {1, 2});
+  EXPECT_FALSE(raises_epoch(3));
+  EXPECT_TRUE(raises_epoch(3)) << "it asks again because it has offered to join";
+  EXPECT_TRUE(raises_epoch(2));
+  EXPECT_EQ(cluster.state.recovering, (BrokerIds{3, 2}));
+  EXPECT_EQ(cluster.state.isr, BrokerIds{1});
+  EXPECT_EQ(cluster.state.eligible, BrokerIds{});
+}
+
+TEST(Leadership, AReplicaThatWasResetWinsNoCleanElectionDespiteTheLongestLog) {
+  Fixture cluster(ReplicationMode::kMajority);
+  cluster.propose(Kind::kOutdated, 2);
+  cluster.commit(request_reassignment(cluster.state, {4, 1, 2, 3}, cluster.policy, cluster));
+  cluster.set_alive(1, false);
+  cluster.vote(4, 1, 13);
+  cluster.vote(2, 1, 12);
+  cluster.vote(3, 1, 11);
+  EXPECT_EQ(cluster.state.leader, kNoBroker);
+  cluster.set_alive(1, true);
+  cluster.vote(1, 1, 10);
+  EXPECT_EQ(cluster.state.leader, 3);
+  EXPECT_EQ(cluster.election, ElectionKind::kClean);
+}
+
 TEST(Leadership, AStoppingFollowerKeepsTheIsrAtItsMinimumWhileAnotherReplicaCanJoin) {
   for (const bool joins : {true, false}) {
     Fixture cluster(ReplicationMode::kSync);

@@ -35,6 +35,16 @@ bool may_repair(const TrackedReplica& replica, BrokerId self) {
   return replica.damaged_at != kNoReplicaOffset && !replica.term.started && has_broker(replica.state.recovering, self);
 }
 
+bool may_discard(const TrackedReplica& replica, BrokerId self) {
+  return may_drop_state(replica.state, self, replica.term.has_offered_to_join);
+}
+
+/// After a truncation of committed records, the producer state is rebuilt from the log alone. It then lacks the
+/// producers whose batches were deleted.
+bool truncation_drops_producers(const TrackedReplica& replica, const ReplicaLogView& log, storage::Offset end) {
+  return end < replica.watermarks.high_watermark && log.start.value > 0;
+}
+
 /// Skipped batches leave the producer state incomplete. Acknowledging no log start keeps the replica from joining the
 /// ISR until the leader sends one again, which it does after the producer snapshot.
 void note_gap_before(storage::Offset next, TrackedReplica::Term& term) {
@@ -62,7 +72,7 @@ LeaderRefusal describe_refusal(const ReplicaLogView& log, const ReplicaLogView& 
 std::optional<ReplicaProposal::Kind> FollowerMachine::step(TrackedReplica& replica) {
   TrackedReplica::Term& term = replica.term;
   move_high_watermark(replica, replica.watermarks.fully_replicated);
-  if (term.objection == ReplicaProposal::Kind::kOutdated && has_broker(replica.state.recovering, context_.self)) {
+  if (term.objection == ReplicaProposal::Kind::kOutdated && may_discard(replica, context_.self)) {
     term.objection.reset();
     term.reopen_due = true;
   }
@@ -97,6 +107,7 @@ void FollowerMachine::report_to_leader(TrackedReplica& replica) {
   if (term.session == 0 || replica.is_full || !term.synced || !std::exchange(term.ack_due, false)) return;
   const storage::Offset start =
       term.leader_start == kNoReplicaOffset ? kNoReplicaOffset : context_.logs.view(replica.key).start;
+  if (start != kNoReplicaOffset) term.has_offered_to_join = true;
   context_.host.send(leader, StreamAck{replica.session(term.session), start, term.durable_end});
 }
 
@@ -133,6 +144,7 @@ protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const S
   const ReplicaLogView log = context_.logs.view(replica.key);
   TrackedReplica::Term& term = replica.term;
   if (term.objection == ReplicaProposal::Kind::kRefusal) return protocol::ok();
+  if (term.objection && !may_discard(replica, context_.self)) return protocol::ok();
   if (term.is_suspended) {
     context_.table.changed(replica);  // the offer may have come with a new stream
     return protocol::ok();
@@ -171,11 +183,12 @@ protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const S
   // Once the term has started, this leader removes no tombstone or marker that the follower lacks.
   if (end && !term.started &&
       (term.cannot_truncate || must_copy_whole(replica.state, context_.self, log, leader, *end))) {
-    if (!has_broker(replica.state.recovering, context_.self)) return object(replica, ReplicaProposal::Kind::kOutdated);
     end.reset();
     if (term.reset_reason != kDamagedBatchGone)
       term.reset_reason = term.cannot_truncate ? kCannotTruncate : kMissedCompaction;
   }
+  if ((!end || truncation_drops_producers(replica, log, *end)) && !may_discard(replica, context_.self))
+    return object(replica, ReplicaProposal::Kind::kOutdated);
   if (end) {
     TRY_DO(continue_at(replica, open.session, {leader.epoch_at(*end), *end}, end != common_end));
   } else {
@@ -339,6 +352,10 @@ protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const S
 
 protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const StreamReset& reset) {
   TRY_DO(require_fit(reset.next.epoch <= replica.epoch()));
+  if (!may_discard(replica, context_.self)) {
+    context_.host.send(replica.state.leader, StreamReopen{replica.session(0)});  // so that it stops sending
+    return object(replica, ReplicaProposal::Kind::kOutdated);
+  }
   TrackedReplica::Term& term = replica.term;
   const ReplicaLogView log = context_.logs.view(replica.key);
   if (log.start < log.end)

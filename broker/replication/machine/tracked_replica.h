@@ -98,6 +98,7 @@ struct TrackedReplica {
     bool is_suspended = false;  // it accepts no session until it has asked for one
     bool reset_due = false;
     bool ack_due = false;
+    bool has_offered_to_join = false;  // it has acknowledged a log start
     bool has_set_aside = false;
     bool cannot_truncate = false;  // damage hides where the first dropped batch begins
     Copy copy = Copy::kNone;

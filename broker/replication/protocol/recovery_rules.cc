@@ -29,6 +29,10 @@ bool must_copy_whole(const PartitionState& state, BrokerId self, const ReplicaLo
   return follower.is_compacted && common_end < leader.end && (recovering || is_new);
 }
 
+bool may_drop_state(const PartitionState& state, BrokerId self, bool has_offered_to_join) {
+  return has_broker(state.recovering, self) && !has_offered_to_join;
+}
+
 bool must_keep_log(const PartitionState& state, BrokerId self, const ReplicaLogView& log, storage::Offset from,
                    bool rewrites_records) {
   return has_broker(state.recovering, self) && log.start < log.end && (from < log.end || rewrites_records);

@@ -17,6 +17,10 @@ bool may_raise_purge_end(const PartitionState& state);
 bool must_copy_whole(const PartitionState& state, BrokerId self, const ReplicaLogView& follower,
                      const ReplicaLogView& leader, storage::Offset common_end);
 
+/// Rule 11: whether a follower may drop its producer state, or committed records. No election may rely on it until the
+/// leader has sent them again. One that `has_offered_to_join` in this leader epoch may be added to the ISR at any time.
+bool may_drop_state(const PartitionState& state, BrokerId self, bool has_offered_to_join);
+
 /// Rule 11: whether the log must stay until a complete copy can replace its records from `from` on. The leader has
 /// deleted those below a higher offset, unless it `rewrites_records` before it deletes them.
 bool must_keep_log(const PartitionState& state, BrokerId self, const ReplicaLogView& log, storage::Offset from,

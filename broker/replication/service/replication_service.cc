@@ -20,6 +20,7 @@
 #include "broker/replication/service/amended_image.h"
 #include "broker/replication/service/limits.h"
 #include "broker/replication/service/replica_selector.h"
+#include "broker/runtime/pacer.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
 
@@ -60,6 +61,11 @@ bool leads_any_partition(const MetadataImage& image, BrokerId broker) {
         return true;
   }
   return false;
+}
+
+void add_watermark(const ReplicaKey& key, const Partition& partition, std::vector<SavedHighWatermark>& all) {
+  const storage::Offset offset = partition.high_watermark();
+  if (offset.value > 0) all.push_back({key, offset, epoch_at(partition.view(), storage::Offset{offset.value - 1})});
 }
 
 void log_freshness(Freshness freshness) {
@@ -420,15 +426,19 @@ void ReplicationService::load_watermarks() {
   for (const SavedHighWatermark& each : *loaded) remembered_.emplace(each.key, each);
 }
 
-std::vector<SavedHighWatermark> ReplicationService::take_watermarks() {
+asio::awaitable<std::vector<SavedHighWatermark>> ReplicationService::take_watermarks() {
   watermarks_unsaved_ = false;
   std::vector<SavedHighWatermark> all;
-  for (const auto& [key, replica] : replicas_) {
-    const storage::Offset offset = replica.partition().high_watermark();
-    if (offset.value > 0)
-      all.push_back({key, offset, epoch_at(replica.partition().view(), storage::Offset{offset.value - 1})});
+  Pacer pacer;
+  for (auto next = replicas_.begin(); next != replicas_.end();) {
+    const ReplicaKey key = next->first;
+    add_watermark(key, next->second.partition(), all);
+    ++next;
+    if (!pacer.due()) continue;
+    co_await pacer.yield();
+    next = replicas_.upper_bound(key);
   }
-  return all;
+  co_return all;
 }
 
 /// Any thread.
@@ -443,7 +453,8 @@ asio::awaitable<void> ReplicationService::keep_saving_watermarks() {
     static_cast<void>(co_await save_soon_.wait(interval));
     const bool is_probe = std::exchange(probe_requested_, false);
     if (!watermarks_unsaved_ && !is_probe) continue;
-    const auto save = [this, all = take_watermarks()] { save_watermarks(all); };
+    const std::vector<SavedHighWatermark> all = co_await take_watermarks();
+    const auto save = [this, &all] { save_watermarks(all); };
     co_await workers_.finish(lane_.loop(), save);
     if (!is_probe) continue;
     replicator_->probe_finished();
@@ -452,7 +463,10 @@ asio::awaitable<void> ReplicationService::keep_saving_watermarks() {
 }
 
 void ReplicationService::close() {
-  if (replicator_ && files_ != nullptr) save_watermarks(take_watermarks());
+  if (!replicator_ || files_ == nullptr) return;
+  std::vector<SavedHighWatermark> all;
+  for (const auto& [key, replica] : replicas_) add_watermark(key, replica.partition(), all);
+  save_watermarks(all);
 }
 
 }  // namespace braid::broker

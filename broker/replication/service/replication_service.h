@@ -94,7 +94,7 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
   boost::asio::awaitable<void> commit_proposals();
 
   void load_watermarks();
-  std::vector<SavedHighWatermark> take_watermarks();
+  boost::asio::awaitable<std::vector<SavedHighWatermark>> take_watermarks();
   void save_watermarks(const std::vector<SavedHighWatermark>& all) const;
   boost::asio::awaitable<void> keep_saving_watermarks();
 

@@ -26,17 +26,19 @@ constexpr BrokenRule kIsrTombstones{8, "tombstones wait for the ISR only"};
 constexpr BrokenRule kPartialRepair{11, "a repair keeps the log before the damage"};
 constexpr BrokenRule kOldLogCatchesUp{11, "an old directory catches up past removed tombstones and markers"};
 constexpr BrokenRule kEarlyDiscard{11, "a follower discards its log before the new copy is complete"};
+constexpr BrokenRule kEarlyReset{11, "a follower drops its producer state before it is recovering"};
 constexpr BrokenRule kTrustSnapshot{12, "a replica that crashed leads without a comparison"};
 constexpr BrokenRule kSilentTruncation{12, "a follower truncates below its high watermark"};
 constexpr BrokenRule kDivergentVotes{12, "the election after a refusal counts the refused leader's epochs"};
 constexpr BrokenRule kEarlyLocalTrim{3, "local records go before their upload is committed", true};
 constexpr BrokenRule kIgnoredRemoteLog{5, "a leader ignores the committed remote range", true};
 constexpr BrokenRule kEarlyObjectDeletion{6, "objects go before the log start has passed them", true};
-constexpr std::array kBrokenRules{
-    &kNoTruncation,     &kEarlyShrink,    &kLateExpansion,  &kNoBrokerEpoch,    &kNoMinimum,          &kTrustNewStore,
-    &kTrustUnsynced,    &kMinorityElects, &kLongestWins,    &kNoDrain,          &kAsyncFailover,      &kResumeEpoch,
-    &kEarlyLogStart,    &kIsrTombstones,  &kPartialRepair,  &kOldLogCatchesUp,  &kEarlyDiscard,       &kTrustSnapshot,
-    &kSilentTruncation, &kDivergentVotes, &kEarlyLocalTrim, &kIgnoredRemoteLog, &kEarlyObjectDeletion};
+constexpr std::array kBrokenRules{&kNoTruncation,   &kEarlyShrink,    &kLateExpansion,    &kNoBrokerEpoch,
+                                  &kNoMinimum,      &kTrustNewStore,  &kTrustUnsynced,    &kMinorityElects,
+                                  &kLongestWins,    &kNoDrain,        &kAsyncFailover,    &kResumeEpoch,
+                                  &kEarlyLogStart,  &kIsrTombstones,  &kPartialRepair,    &kOldLogCatchesUp,
+                                  &kEarlyDiscard,   &kEarlyReset,     &kTrustSnapshot,    &kSilentTruncation,
+                                  &kDivergentVotes, &kEarlyLocalTrim, &kIgnoredRemoteLog, &kEarlyObjectDeletion};
 
 const BrokenRule* active_fault = nullptr;
 
@@ -65,6 +67,7 @@ BRAID_WRAP(accounts_for, "_ZN5braid6broker12accounts_forERKNS0_14PartitionStateE
 BRAID_WRAP(may_follow_log_start, "_ZN5braid6broker20may_follow_log_startERKNS0_14ReplicaLogViewENS_8protocol9StrongIntINS_7storage9OffsetTagElEE");
 BRAID_WRAP(must_hold_tombstones, "_ZN5braid6broker20must_hold_tombstonesERKNS0_14PartitionStateEi");
 BRAID_WRAP(must_copy_whole, "_ZN5braid6broker15must_copy_wholeERKNS0_14PartitionStateEiRKNS0_14ReplicaLogViewES6_NS_8protocol9StrongIntINS_7storage9OffsetTagElEE");
+BRAID_WRAP(may_drop_state, "_ZN5braid6broker14may_drop_stateERKNS0_14PartitionStateEib");
 BRAID_WRAP(must_keep_log, "_ZN5braid6broker13must_keep_logERKNS0_14PartitionStateEiRKNS0_14ReplicaLogViewENS_8protocol9StrongIntINS_7storage9OffsetTagElEEb");
 BRAID_WRAP(needs_verification, "_ZN5braid6broker18needs_verificationERKNS0_14PartitionStateERKNS0_12BrokerStatusE");
 BRAID_WRAP(leader_lost_records, "_ZN5braid6broker19leader_lost_recordsERKNS0_14ReplicaLogViewES3_NS_8protocol9StrongIntINS_7storage9OffsetTagElEENS5_INS6_14LeaderEpochTagEiEE");
@@ -135,6 +138,10 @@ bool broken_must_copy_whole(const PartitionState& state, BrokerId self, const Re
   const bool repairs = common_end != real_common_log_end(follower, leader);
   if (active_fault == (repairs ? &kPartialRepair : &kOldLogCatchesUp)) return false;
   return real_must_copy_whole(state, self, follower, leader, common_end);
+}
+
+bool broken_may_drop_state(const PartitionState& state, BrokerId self, bool has_offered_to_join) {
+  return active_fault == &kEarlyReset || real_may_drop_state(state, self, has_offered_to_join);
 }
 
 bool broken_must_keep_log(const PartitionState& state, BrokerId self, const ReplicaLogView& log, storage::Offset from,

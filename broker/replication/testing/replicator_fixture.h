@@ -21,6 +21,7 @@ struct ReplicatorFixture final : ReplicaLogs, ReplicaFiles, ReplicatorHost, Brok
   static constexpr storage::LeaderEpoch kEpoch{5};
 
   std::vector<storage::EpochStart> epochs{{kEpoch, storage::Offset{0}}};
+  storage::Offset log_start;
   storage::Offset end{10};
   int changes = 0;
   int copies = 0;
@@ -67,7 +68,7 @@ struct ReplicatorFixture final : ReplicaLogs, ReplicaFiles, ReplicatorHost, Brok
     return storage::LogPosition{};
   }
 
-  ReplicaLogView view(const ReplicaKey&) const override { return {storage::Offset{0}, end, epochs, {}, is_compacted}; }
+  ReplicaLogView view(const ReplicaKey&) const override { return {log_start, end, epochs, {}, is_compacted}; }
   Change append(const ReplicaKey&, const ReplicaBatch&, bool) override {
     if (append_outcome.has_value()) ++changes;
     return append_outcome;

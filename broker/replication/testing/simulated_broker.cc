@@ -167,6 +167,15 @@ void SimulatedBroker::check_discard(std::size_t partition) {
       "a follower dropped committed records without setting them aside");
 }
 
+/// What counts is the newest metadata, which this broker may not have seen.
+void SimulatedBroker::check_producer_loss(std::size_t partition) {
+  if (world_.metadata[version_].partitions[partition].leader == id_) return;  // it restarts at the remote end
+  const PartitionState& state = world_.metadata.back().partitions[partition];
+  const bool is_new = has_broker(state.adding, id_) && !has_broker(state.isr, id_) && !has_broker(state.eligible, id_);
+  world_.checkers[partition].insist(has_broker(state.recovering, id_) || is_new || !has_broker(state.replicas, id_),
+                                    "a replica that may be elected dropped its producer state");
+}
+
 void SimulatedBroker::note_kept_ends() {
   if (disk_.synced().position != disk_.current().position) return;
   for (std::size_t partition = 0; partition < kSimulatedPartitions; ++partition) {
@@ -353,11 +362,14 @@ ReplicaLogs::Change SimulatedBroker::advance(const ReplicaKey& key, storage::Epo
 
 ReplicaLogs::Change SimulatedBroker::truncate(const ReplicaKey& key, storage::EpochStart next) {
   check_discard(partition_of(key));
+  if (next.start < watermarks(partition_of(key)).high_watermark && log(partition_of(key)).start.value > 0)
+    check_producer_loss(partition_of(key));
   return try_submit({Operation::kTruncate, partition_of(key), next});
 }
 
 ReplicaLogs::Change SimulatedBroker::reset(const ReplicaKey& key, storage::EpochStart next) {
   check_discard(partition_of(key));
+  check_producer_loss(partition_of(key));
   const SimulatedLog& old = log(partition_of(key));
   if (old.start == old.end) kept_ends_[partition_of(key)] = {};  // it has no record to give up
   // The leader has deleted all its records. Only in a log that is rewritten do they still stand for later ones.
@@ -418,9 +430,13 @@ void SimulatedBroker::role_changed(const ReplicaKey& key, const ReplicaDuty& dut
   replica.duty = duty;
   if (!duty.writable) return;
   world_.checkers[partition].became_leader(log(partition), duty.leader_epoch, epoch_);
-  // If all replicas were recovering, the winner's producer state becomes the partition's, whatever it has skipped.
-  const bool is_lossy = world_.metadata[version_].lossy_epochs[partition] == duty.leader_epoch;
-  if (is_lossy && log(partition).lacks_producers) submit({Operation::kInstallProducers, partition});
+  if (!log(partition).lacks_producers && !log(partition).has_gap) return;
+  // After a loss, the winner's producer state becomes the partition's, whatever it has skipped.
+  const bool follows_loss =
+      world_.metadata[version_].lossy_epochs[partition].has_value() || world_.checkers[partition].had_rollback();
+  world_.checkers[partition].require(follows_loss || !log(partition).lacks_producers,
+                                     "a replica leads without producer state");
+  if (follows_loss) submit({Operation::kInstallProducers, partition});
 }
 
 void SimulatedBroker::watermarks_changed(const ReplicaKey& key, const ReplicaWatermarks& watermarks) {

@@ -113,6 +113,7 @@ class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses, Simul
   void note_open(const StreamOpen& open);
   void check_discard(std::size_t partition) override;
   void lacked_space(std::size_t partition) override { replicas_[partition].lacked_space = true; }
+  void check_producer_loss(std::size_t partition);
   void note_kept_ends();
   void check_vote(const ReplicaProposal& proposal);
   BatchContent random_content(std::size_t partition);

@@ -186,12 +186,21 @@ void SimulatedCluster::commit_proposals() {
     commit(partition, apply_proposal(before, proposal, policies[partition], metadata()));
     for (const BrokerId id : state(partition).isr) {
       if (has_broker(before.isr, id) || id == state(partition).leader || !is_known(partition, id)) continue;
-      // In `majority` it may have fallen behind again since the proposal.
-      world.checkers[partition].require(
-          before.mode == ReplicationMode::kMajority || !broker(id).log(partition).lacks_producers,
-          "a replica joined the ISR without producer state");
+      check_join(partition, id);
     }
   }
+}
+
+void SimulatedCluster::check_join(std::size_t partition, BrokerId id) {
+  const SimulatedLog& log = broker(id).log(partition);
+  SafetyChecker& checker = world.checkers[partition];
+  checker.require(!log.lacks_producers, "a replica joined the ISR without producer state");
+  // In `majority`, a member may skip batches too. That is safe, because compaction keeps each producer's last batch.
+  const auto is_majority = [&](const auto& version) {
+    return version.partitions[partition].mode == ReplicationMode::kMajority;
+  };
+  checker.require(!log.has_gap || std::ranges::any_of(world.metadata, is_majority),
+                  "a replica that skipped batches joined the ISR without a producer snapshot");
 }
 
 /// A replica that returned from a snapshot may win only while every full copy is away.

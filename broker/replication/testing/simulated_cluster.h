@@ -51,6 +51,7 @@ class SimulatedCluster {
   void reconnect();
   void probe();
   void commit_proposals();
+  void check_join(std::size_t partition, BrokerId id);
   void check_election(std::size_t partition, const PartitionState& before);
   void check_copies(std::size_t partition);
   void trace_state(std::size_t partition);

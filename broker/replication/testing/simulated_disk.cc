@@ -20,13 +20,13 @@ void SimulatedLog::apply(const LogOperation& operation) {
   switch (operation.kind) {
     case LogOperation::Kind::kAppend:
       protocol::check(offset >= end && operation.at.epoch == epochs.last(), "an append continues the log");
-      lacks_producers = lacks_producers || offset > end;
+      has_gap = has_gap || offset > end;
       batches.push_back(operation.batch);
       end = operation.batch.end;
       break;
     case LogOperation::Kind::kAdvance:
       protocol::check(offset >= end, "an advance continues the log");
-      lacks_producers = lacks_producers || offset > end;
+      has_gap = has_gap || offset > end;
       end = offset;
       epochs.begin(operation.at.epoch, end);
       break;
@@ -55,7 +55,7 @@ void SimulatedLog::apply(const LogOperation& operation) {
       break;
     }
     case LogOperation::Kind::kInstallProducers:
-      lacks_producers = false;
+      lacks_producers = has_gap = false;
       break;
     case LogOperation::Kind::kRemove:
       *this = {};

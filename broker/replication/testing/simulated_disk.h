@@ -34,7 +34,8 @@ struct SimulatedLog {
   storage::Offset end;
   std::vector<SimulatedBatch> batches;
   storage::EpochHistory epochs;
-  bool lacks_producers = false;  // it skipped batches, and has had no snapshot since
+  bool lacks_producers = false;  // it was reset, and has had no snapshot since
+  bool has_gap = false;          // it skipped compacted batches, and has had no snapshot since
   storage::Offset compacted_end = {};
 
   void apply(const LogOperation& operation);
