@@ -17,6 +17,7 @@ using storage::Offset;
 
 constexpr std::size_t kKeepIntervalBytes = std::size_t{16} << 20;  // a start reads about so much again: 50 ms
 constexpr std::size_t kKeptBytesPerTurn = std::size_t{256} << 10;  // below a millisecond of the lane
+constexpr std::size_t kKeptPartitionsPerTurn = 256;                // likewise, however small their states are
 constexpr std::size_t kAppendedBytesPerKeptByte = 4;               // a very large state is saved less often
 
 void warn_of_incomplete_state(const Partition& partition, std::optional<Offset> damaged) {
@@ -113,7 +114,9 @@ void ProducerKeeper::turn(const AgeClock& ages) {
   // Each list has its own limit, so that neither starves the other.
   const auto keep_some = [&](Unkept& partitions) {
     std::size_t bytes = 0;
-    while (!partitions.empty() && bytes < kKeptBytesPerTurn) bytes += 1 + keep(partitions.front(), ages);
+    for (std::size_t left = kKeptPartitionsPerTurn; left > 0 && !partitions.empty() && bytes < kKeptBytesPerTurn;
+         --left)
+      bytes += keep(partitions.front(), ages);
     return bytes;
   };
   keep_some(pruned_);

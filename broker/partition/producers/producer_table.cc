@@ -54,16 +54,18 @@ void ProducerEntry::remember(const RememberedBatch& batch) {
 
 ProducerTable::Known::Slot& ProducerTable::Known::touch(ProducerId id, WallTime now) {
   if (by_age.size() >= kProducersPerPartitionMax && !producers.contains(id.value)) {
-    const auto client = std::ranges::find_if_not(by_age, is_scheduler_producer, &ProducerId::value);
-    forget(client != by_age.end() ? *client : by_age.front());
+    const auto client =
+        std::ranges::find_if(by_age, [](const Slot& each) { return !is_scheduler_producer(each.id.value); });
+    forget(client != by_age.end() ? client->id : by_age.front().id);
   }
   const auto [place, is_new] = producers.try_emplace(id.value);
   Slot& slot = place->second;
   if (is_new) {
-    slot.age = by_age.insert(by_age.end(), id);
+    slot.id = id;
+    by_age.push_back(slot);
     retries.erase(id);
   } else if (!slot.entry.transaction_first) {
-    by_age.splice(by_age.end(), by_age, slot.age);
+    by_age.splice(by_age.end(), by_age, by_age.iterator_to(slot));
   }
   slot.entry.written_at_ms = now.milliseconds;
   return slot;
@@ -82,13 +84,13 @@ void ProducerTable::Known::forget(ProducerId id) {
   if (const auto first = found->second.entry.transaction_first) {
     open.erase(*first);
   } else {
-    by_age.erase(found->second.age);
+    by_age.erase(by_age.iterator_to(found->second));
   }
   producers.erase(found);
 }
 
 void ProducerTable::Known::open_transaction(ProducerId id, Slot& slot, Offset first) {
-  by_age.erase(std::exchange(slot.age, {}));
+  by_age.erase(by_age.iterator_to(slot));
   slot.entry.transaction_first = first;
   open.emplace(first, id);
 }
@@ -106,7 +108,7 @@ void ProducerTable::Known::apply_marker(const protocol::RecordBatch& batch, Offs
   if (const auto first = std::exchange(entry.transaction_first, std::nullopt)) {
     ended.push_back({id, *first, offset, open.begin()->first, marker->type == protocol::ControlType::kAbort});
     open.erase(*first);
-    slot.age = by_age.insert(by_age.end(), id);
+    by_age.push_back(slot);
   }
 }
 
@@ -240,10 +242,10 @@ void ProducerTable::expire(const storage::AgeClock& ages, std::int64_t expiratio
   if (known_ == nullptr) return;
   const auto& by_age = known_->by_age;
   for (auto next = by_age.begin(); next != by_age.end();) {
-    const ProducerId id = *next++;
-    if (is_scheduler_producer(id.value)) continue;
-    if (!ages.is_older(find(id)->written_at_ms, expiration_ms)) break;
-    known_->forget(id);
+    const Known::Slot& slot = *next++;
+    if (is_scheduler_producer(slot.id.value)) continue;
+    if (!ages.is_older(slot.entry.written_at_ms, expiration_ms)) break;
+    known_->forget(slot.id);
   }
   release_if_empty();
 }
@@ -256,7 +258,6 @@ bool ProducerTable::prune(const storage::AgeClock& ages, std::int64_t expiration
   known_->aborted.remove_below(offset);
   expire(ages, expiration_ms);
   if (known_ == nullptr) return true;
-  if (size() < known_->producers.bucket_count() / 4) known_->producers.rehash(0);
   return size() + known_->aborted.size() < count;
 }
 
@@ -302,7 +303,6 @@ std::vector<ProducerTable::Listed> ProducerTable::list() const {
                       entry.batch_count > 0 ? entry.newest().last_sequence : protocol::kNoSequence,
                       entry.last_timestamp, entry.coordinator_epoch, entry.transaction_first, entry.last_offset});
   }
-  std::ranges::sort(listed, {}, &Listed::producer);
   return listed;
 }
 

@@ -116,8 +116,8 @@ protocol::Bytes ProducerTable::encode() const {
   for (const Known::Undo& undo : known_->undo) first_undo.emplace(undo.producer, &undo);
   std::vector<SavedProducer> producers;
   producers.reserve(size());
-  for (const ProducerId id : known_->by_age)
-    if (!first_undo.contains(id)) producers.push_back({id, find(id)});
+  for (const Known::Slot& slot : known_->by_age)
+    if (!first_undo.contains(slot.id)) producers.push_back({slot.id, &slot.entry});
   for (const auto& [first, id] : known_->open)
     if (!first_undo.contains(id)) producers.push_back({id, find(id)});
   for (const auto& [id, undo] : first_undo)
@@ -134,7 +134,7 @@ protocol::Bytes ProducerTable::encode_below(Offset start) const {
   const auto add = [&](ProducerId id) {
     if (const ProducerEntry* const entry = find(id); entry->last_offset < start) producers.push_back({id, entry});
   };
-  for (const ProducerId id : known_->by_age) add(id);
+  for (const Known::Slot& slot : known_->by_age) add(slot.id);
   for (const auto& [first, id] : known_->open) add(id);
   return encode_snapshot(producers, {}, {});
 }
@@ -142,10 +142,9 @@ protocol::Bytes ProducerTable::encode_below(Offset start) const {
 protocol::Bytes ProducerTable::encode_schedulers_below(Offset start) const {
   if (known_ == nullptr) return {};
   std::vector<SavedProducer> producers;
-  for (const ProducerId id : known_->by_age) {
-    const ProducerEntry* const entry = find(id);
-    if (is_scheduler_producer(id.value) && entry->last_offset < start) producers.push_back({id, entry});
-  }
+  for (const Known::Slot& slot : known_->by_age)
+    if (is_scheduler_producer(slot.id.value) && slot.entry.last_offset < start)
+      producers.push_back({slot.id, &slot.entry});
   return encode_snapshot(producers, {}, {});
 }
 

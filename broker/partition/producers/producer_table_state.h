@@ -1,8 +1,7 @@
 #pragma once
 
-#include <boost/unordered/unordered_flat_map.hpp>
+#include <boost/intrusive/list.hpp>
 #include <cstdint>
-#include <list>
 #include <map>
 #include <optional>
 #include <vector>
@@ -24,9 +23,9 @@ struct EndedTransaction {
 
 /// The contents of a ProducerTable. Only its implementation includes this file.
 struct ProducerTable::Known {
-  struct Slot {
+  struct Slot : boost::intrusive::list_base_hook<> {
+    protocol::ProducerId id;
     ProducerEntry entry;
-    std::list<protocol::ProducerId>::iterator age;  // unused while a transaction is open
   };
   struct Undo {
     storage::Offset offset;
@@ -39,9 +38,10 @@ struct ProducerTable::Known {
     std::int64_t refused_at_ms = 0;
   };
 
-  boost::unordered_flat_map<std::int64_t, Slot> producers;
+  // Most partitions have a few producers, for which a flat hash table would allocate some 30 slots.
+  std::map<std::int64_t, Slot> producers;
   // Each producer is in exactly one of these two, so that one with an open transaction never expires.
-  std::list<protocol::ProducerId> by_age;                // longest silent first
+  boost::intrusive::list<Slot> by_age;                   // longest silent first
   std::map<storage::Offset, protocol::ProducerId> open;  // by first offset
   std::vector<EndedTransaction> ended;                   // by marker offset
   AbortedIndex aborted;
