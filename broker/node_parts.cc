@@ -66,7 +66,7 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
                 [this](std::int16_t version, protocol::Bytes body) {
                   return produce_locally(node, version, std::move(body));
                 }),
-      producer_expiry(registry,
+      producer_expiry(registry, metadata,
                       std::chrono::milliseconds(of.config.integer("producer.id.expiration.check.interval.ms"))),
       mirror({registry, metadata, topics, groups, transactions, share_coordinator, peers, of.config}),
       telemetry(of.loop, of.clock, metadata, workers, of.config),

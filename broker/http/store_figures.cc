@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/api/consumer_lag.h"
@@ -10,6 +11,8 @@
 #include "broker/coordinator/transactions/limits.h"
 #include "broker/coordinator/transactions/transaction_coordinator.h"
 #include "broker/http/limits.h"
+#include "broker/indexing/queue_usage.h"
+#include "broker/metadata/partition_walk.h"
 #include "broker/partition/data_directory.h"
 #include "broker/partition/hosted_replica.h"
 #include "broker/partition/hosted_store.h"
@@ -150,21 +153,23 @@ asio::awaitable<void> add_all_groups(const Node& node, std::shared_ptr<MetricsSn
   }
 }
 
-TransactionFigures transaction_figures(const Node& node) {
-  TransactionFigures figures{.counters = node.transactions.counters()};
+asio::awaitable<void> add_transaction_figures(const Node& node, std::shared_ptr<MetricsSnapshot> snapshot) {
+  TransactionFigures& figures = snapshot->transactions;
+  figures = {.counters = node.transactions.counters()};
   for (const auto& each : node.transactions.runtime().logs())
     for (std::size_t i = 0; i < figures.ids.size() && each->is_loaded(); ++i) figures.ids[i] += each->state_counts()[i];
-  const storage::AgeClock& ages = node.lane.ages();
   const std::int64_t late_ms = node.config.integer("transaction.max.timeout.ms") + kLateTransactionMargin.count();
-  for (const Partition* const partition : node.registry.partitions()) {
-    const ProducerTable::TransactionCounts counts = partition->producers().transaction_counts();
-    figures.producers += partition->producers().size();
+  const auto add = [&](const Partition& partition) {
+    const ProducerTable::TransactionCounts counts = partition.producers().transaction_counts();
+    figures.producers += partition.producers().size();
     figures.open += counts.open;
     figures.aborted += counts.aborted;
-    if (counts.oldest_open_written_at && ages.is_older(counts.oldest_open_written_at->milliseconds, late_ms))
+    if (counts.oldest_open_written_at &&
+        node.lane.ages().is_older(counts.oldest_open_written_at->milliseconds, late_ms))
       ++figures.late_partitions;
-  }
-  return figures;
+  };
+  auto walking = walk_partitions(node.registry, node.metadata.image(), add);
+  co_await std::move(walking);
 }
 
 MemoryFigures figures_of(const ByteBudget& budget) {
@@ -180,16 +185,18 @@ void add_metadata_log(const Node& node, MetricsSnapshot& snapshot) {
   snapshot.growing.metadata_end = view.end.value;
 }
 
-void add_queue_figures(const Node& node, MetricsSnapshot& snapshot) {
-  for (const HostedStore* const store : node.stores.all()) {
+asio::awaitable<void> add_queue_figures(const Node& node, std::shared_ptr<MetricsSnapshot> snapshot) {
+  const std::vector<HostedStore*> stores(node.stores.all().begin(), node.stores.all().end());
+  for (const HostedStore* const store : stores) {
     DataDirectory* const directory = store->failed() ? nullptr : store->parts().directory;
     const storage::QueueFormats* const formats = directory == nullptr ? nullptr : directory->queue_formats();
     if (formats == nullptr) continue;
-    for (const auto& [topic, usage] : formats->usage()) {
-      snapshot.queue_bytes += usage.queue_bytes;
-      snapshot.compact_queues += usage.compact_partitions;
+    snapshot->converting_queues += formats->pending_count();
+    const QueueUsages usages = co_await measure_queues(*store);
+    for (const auto& [topic, usage] : usages) {
+      snapshot->queue_bytes += usage.queue_bytes;
+      snapshot->compact_queues += usage.compact_partitions;
     }
-    snapshot.converting_queues += formats->pending_count();
   }
 }
 
@@ -199,10 +206,10 @@ asio::awaitable<void> add_store_figures(const Node& node, std::shared_ptr<Metric
   snapshot->offline_replicas = node.registry.offline()->size();
   snapshot->growing.syncs_us = snapshot->footprint.fsyncs_us.value_or(snapshot->log.groups.synced_us);
   add_metadata_log(node, *snapshot);
-  add_queue_figures(node, *snapshot);
+  co_await add_queue_figures(node, snapshot);
   co_await add_topics(node, snapshot);
   co_await add_all_groups(node, snapshot);
-  snapshot->transactions = transaction_figures(node);
+  co_await add_transaction_figures(node, snapshot);
   snapshot->all_topics = node.registry.counters();
   snapshot->fetch_sessions = node.fetch_sessions.size();
   snapshot->mapped_reads = node.mapped_reads.statistics();

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/indexing/queue_usage.h"
 #include "broker/logging/log.h"
 #include "broker/logging/warn_once.h"
 #include "broker/metadata/metadata_change.h"
@@ -15,6 +16,7 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/lane_services.h"
 #include "broker/partition/queue_format_setting.h"
+#include "broker/runtime/spawn.h"
 
 namespace braid::broker {
 namespace {
@@ -95,7 +97,10 @@ void QueueFormatService::tick() {
   configure();
   log_progress(now);
   log_automatic_conversions();
-  check_sizes(now);
+  if (now >= next_size_check_) {
+    next_size_check_ = now + kQueueSizeCheckPerPartition * static_cast<std::int64_t>(image_->partition_count);
+    spawn(stores_.lane().loop(), check_sizes());
+  }
   timer_.expires_after(kQueueFormatTick);
   timer_.on_expiry([this] { tick(); });
 }
@@ -141,12 +146,12 @@ void QueueFormatService::log_automatic_conversions() {
   lacks_space_ = lacks_space;
 }
 
-void QueueFormatService::check_sizes(protocol::Instant now) {
-  if (now < next_size_check_) return;
-  next_size_check_ = now + kQueueSizeCheckPerPartition * static_cast<std::int64_t>(image_->partition_count);
+boost::asio::awaitable<void> QueueFormatService::check_sizes() {
   std::erase_if(oversized_, [&](const storage::TopicId& id) { return image_->find(id) == nullptr; });
-  for (const storage::QueueFormats* const formats : open_queue_formats(stores_)) {
-    for (const auto& [id, usage] : formats->usage()) {
+  const std::vector<HostedStore*> stores(stores_.all().begin(), stores_.all().end());
+  for (const HostedStore* const store : stores) {
+    const QueueUsages usages = co_await measure_queues(*store);
+    for (const auto& [id, usage] : usages) {
       if (usage.queue_bytes <= std::max(usage.data_bytes, storage::kSmallQueueBytesMax)) continue;
       const TopicImage* const topic = image_->find(id);
       // A compacted topic has gaps, whose units are not written, and compaction moves its records out of the queue.

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <boost/asio/awaitable.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -32,7 +33,7 @@ class QueueFormatService {
   void configure();
   void log_progress(protocol::Instant now);
   void log_automatic_conversions();
-  void check_sizes(protocol::Instant now);
+  boost::asio::awaitable<void> check_sizes();
 
   StoreSet& stores_;
   MetadataLog& metadata_;

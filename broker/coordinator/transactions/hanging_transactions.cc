@@ -8,6 +8,7 @@
 #include "broker/coordinator/transactions/limits.h"
 #include "broker/logging/log.h"
 #include "broker/metadata/features.h"
+#include "broker/metadata/partition_walk.h"
 #include "broker/partition/mirror_state.h"
 #include "broker/partition/producers/producer_entry.h"
 #include "broker/partition/remote/spanning_outcome.h"
@@ -61,13 +62,10 @@ void HangingTransactions::leadership_gained(Partition& partition) {
 }
 
 /// A coordinator can lose its state while the partitions of its transactions stay online.
-void HangingTransactions::watch_idle() {
-  const storage::AgeClock& ages = lane_.ages();
-  for (Partition* const partition : registry_.partitions()) {
-    const auto written_at = partition->producers().transaction_counts().oldest_open_written_at;
-    if (written_at && ages.is_older(written_at->milliseconds, kHangingScanInterval.count()))
-      leadership_gained(*partition);
-  }
+void HangingTransactions::watch_if_idle(Partition& partition) {
+  const auto written_at = partition.producers().transaction_counts().oldest_open_written_at;
+  if (written_at && lane_.ages().is_older(written_at->milliseconds, kHangingScanInterval.count()))
+    leadership_gained(partition);
 }
 
 asio::awaitable<void> HangingTransactions::run() {
@@ -85,7 +83,9 @@ asio::awaitable<void> HangingTransactions::run() {
     }
     if (lane_.clock().now() >= scan_at) {
       scan_at = lane_.clock().now() + kHangingScanInterval;
-      watch_idle();
+      auto walking =
+          walk_partitions(registry_, shared_.metadata.image(), [this](Partition& each) { watch_if_idle(each); });
+      co_await std::move(walking);
     }
     std::vector<Suspect> suspects = next_suspects();
     // Nearly always a coordinator knows them all, and then none has to prove its leadership with a write.

@@ -52,7 +52,7 @@ class HangingTransactions final : private LeadershipListener {
   void leadership_gained(Partition& partition) override;
   void leadership_lost(Partition& /*partition*/) override {}
   boost::asio::awaitable<void> run();
-  void watch_idle();
+  void watch_if_idle(Partition& partition);
   std::vector<Suspect> next_suspects();
   /// Removes the suspects that a coordinator knows. Returns false if one could not be asked.
   boost::asio::awaitable<bool> drop_known(std::vector<Suspect>& suspects, bool confirms_leadership);
