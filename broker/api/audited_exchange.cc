@@ -5,8 +5,15 @@
 #include <variant>
 
 #include "broker/api/node.h"
+#include "broker/runtime/workers.h"
 
 namespace braid::broker {
+namespace {
+
+/// A larger request can name hundreds of resources, whose lines would delay the loop. A worker records it.
+constexpr std::size_t kAuditedOnLoopBytesMax = 4096;
+
+}  // namespace
 
 AuditSource audit_source(const ClientFacts& client, std::string_view client_id, std::string_view operation) {
   return {client.principal, client.token_id, client.host, std::string(client_id), operation};
@@ -73,9 +80,14 @@ bool AuditedExchange::lacks_right(AclResource resource) const {
 }
 
 void AuditedExchange::complete(ReplySlot slot, Completion completion) {
-  const Refusal* const refusal = std::get_if<Refusal>(&completion);
-  finish(std::get_if<Reply>(&completion), refusal != nullptr ? refusal->reason : std::string_view());
-  ReplyPromise(connection_, slot).complete(std::move(completion));
+  auto record_and_respond = [this, self = shared_from_this(), slot, result = std::move(completion)]() mutable {
+    const Refusal* const refusal = std::get_if<Refusal>(&result);
+    finish(std::get_if<Reply>(&result), refusal != nullptr ? refusal->reason : std::string_view());
+    ReplyPromise(connection_, slot).complete(std::move(result));
+  };
+  // StandaloneCommits belong to the connection's loop.
+  if (body_.size() <= kAuditedOnLoopBytesMax || standalone_commits_ != nullptr) return record_and_respond();
+  node_.workers.run(std::move(record_and_respond));
 }
 
 void AuditedExchange::took_effect(ReplySlot slot) {

@@ -8,13 +8,17 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "broker/coordinator/transactions/transaction_stores.h"
+#include "broker/directories/placement/pending_replicas.h"
 #include "broker/testing/memory_volumes.h"
 #include "broker/testing/narrow_store.h"
 #include "broker/testing/test_metadata.h"
 #include "broker/testing/test_requests.h"
+#include "protocol/messages/19_create_topics.h"
+#include "protocol/messages/20_delete_topics.h"
 #include "storage/commitlog/format/identity.h"
 
 namespace braid::broker::directory_set_test {
@@ -67,6 +71,39 @@ TEST_F(DataDirectories, ASingleDirectoryKeepsItsFormatAndHasNoRecord) {
   EXPECT_EQ(places(), (Paths{"/a", "/a"}));
   EXPECT_EQ(format_version("/a"), 3U);
   EXPECT_FALSE(has_record("/a"));
+}
+
+TEST_F(DataDirectories, ALargeTopicIsDeletedAndCreatedAgainInShortRounds) {
+  constexpr std::size_t kPartitions = 3 * PendingReplicas::kPerRoundMax + 1;
+  start("/a");
+  const protocol::Uuid old_id = create_topic(*node, "t", std::int32_t{kPartitions});
+  const std::string_view name = "t";
+  protocol::DeleteTopicsRequest deletion;
+  deletion.topic_names = {&name, 1};
+  protocol::CreateTopicsRequest::CreatableTopic topic;
+  topic.name = name;
+  topic.num_partitions = std::int32_t{kPartitions};
+  topic.replication_factor = 1;
+  protocol::CreateTopicsRequest creation;
+  creation.topics = {&topic, 1};
+
+  PartitionRegistry& registry = node->node().registry;
+  std::vector<std::size_t> counts{registry.partition_count()};
+  node->send(frame_of(deletion, 1));
+  node->send(frame_of(creation, 2));
+  node->run_until([&] {
+    counts.push_back(registry.partition_count());
+    return node->waiting_answers() == 2;
+  });
+
+  for (std::size_t i = 1; i < counts.size(); ++i)
+    EXPECT_LE(std::max(counts[i - 1], counts[i]) - std::min(counts[i - 1], counts[i]), PendingReplicas::kPerRoundMax);
+  EXPECT_LT(std::ranges::min(counts), counts.front() - kPartitions / 2) << "removals come first";
+  EXPECT_EQ(counts.back(), counts.front());
+  EXPECT_NE(topic_of(*node, "t")->id, old_id);
+  EXPECT_EQ(places(), Paths(kPartitions, "/a"));
+  start("/a");
+  EXPECT_EQ(places(), Paths(kPartitions, "/a"));
 }
 
 TEST_F(DataDirectories, PartitionsAreSpreadAndFoundAgainInAnyOrderOfDirectories) {

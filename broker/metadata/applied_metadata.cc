@@ -37,8 +37,9 @@ bool is_essential_config(const MetadataRecord& record, HostedStore& store) {
   return record.size() <= kRecordBytesMax && store.has_space_for(storage::Purpose::kEssential, left_bytes);
 }
 
-/// How much of a full disk's reserve the decision may use. Fails with disk_full if its new partitions do not fit.
-Result<storage::Purpose> admit_decision(const MetadataDecision& decision, HostedStore& store) {
+/// How much of a full disk's reserve the decision may use. Fails with disk_full if its new partitions do not fit
+/// beside the `backlog` of earlier decisions.
+Result<storage::Purpose> admit_decision(const MetadataDecision& decision, HostedStore& store, std::size_t backlog) {
   constexpr std::size_t kNewPartitionBytes = 256;        // its entry in the log or the catalog, and in a snapshot
   constexpr std::int32_t kSmallTopicPartitionsMax = 64;  // a larger topic must leave the cleaner its space
   storage::Purpose purpose = storage::Purpose::kUpkeep;
@@ -54,10 +55,12 @@ Result<storage::Purpose> admit_decision(const MetadataDecision& decision, Hosted
     protocol::Arena arena;
     protocol::MetaTopicData topic;
     TRY_DO(protocol::decode(in, version, arena, topic));
-    const std::size_t bytes = static_cast<std::size_t>(topic.partition_count) * kNewPartitionBytes;
-    if (!store.has_space_for(
-            topic.partition_count > kSmallTopicPartitionsMax ? storage::Purpose::kCommit : storage::Purpose::kUpkeep,
-            bytes))
+    const auto count = static_cast<std::size_t>(topic.partition_count);
+    const auto share =
+        topic.partition_count > kSmallTopicPartitionsMax ? storage::Purpose::kCommit : storage::Purpose::kUpkeep;
+    // A store does not judge a size that exceeds its write buffer, as the sum may.
+    if (!store.has_space_for(share, count * kNewPartitionBytes) ||
+        (backlog > 0 && !store.has_space_for(share, (backlog + count) * kNewPartitionBytes)))
       return make_error_code(storage::StorageErrc::disk_full);
   }
   return purpose;
@@ -89,7 +92,8 @@ asio::awaitable<std::string> AppliedMetadata::open_replicas() {
 }
 
 Result<storage::LogPosition> AppliedMetadata::append(const MetadataDecision& decision) {
-  TRY(const storage::Purpose purpose, admit_decision(decision, registry_.stores().metadata_store()));
+  TRY(const storage::Purpose purpose,
+      admit_decision(decision, registry_.stores().metadata_store(), replicas_->backlog_size()));
   TRY(const auto end, partition_.append(frame_metadata(decision, MetadataExtent::kUpdate, std::nullopt), purpose));
   replay_decision(state_, decision);
   if (partition_.needs_compaction()) compact();

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
+#include <cstddef>
 #include <cstdint>
 
 #include "broker/metadata/metadata_change.h"
@@ -21,6 +22,8 @@ class LocalReplicas {
   /// Waits for that background work. The changes so far are durable once the metadata store is fsynced up to the
   /// returned position. Fails with disk_full or failed.
   virtual boost::asio::awaitable<protocol::Result<storage::LogPosition>> reconciled() = 0;
+  /// The replicas of large changes whose creation or removal has not begun, and so has taken no space yet.
+  virtual std::size_t backlog_size() const = 0;
 
   /// No directory, online or not, knows a producer id from this one on, even if the metadata is from a backup.
   virtual std::int64_t first_new_producer_id() = 0;

@@ -35,6 +35,7 @@
 #include "broker/metadata/service/topics.h"
 #include "broker/runtime/request_hash.h"
 #include "broker/runtime/together.h"
+#include "broker/runtime/workers.h"
 #include "protocol/messages/03_metadata.h"
 
 namespace braid::broker {
@@ -47,6 +48,8 @@ using protocol::MetadataResponse;
 constexpr std::int16_t kNullMeansAllFrom = 1;
 constexpr std::int16_t kListenerErrorsFrom = 6;
 constexpr std::int16_t kIdsFrom = 12;
+/// An event loop describes this many partitions in about a millisecond. A worker builds larger responses.
+constexpr std::size_t kPartitionsDescribedOnLoopMax = 5000;
 
 struct Question {
   const MetadataRequest& request;
@@ -66,6 +69,19 @@ bool names_by_id_too_early(const MetadataRequest& request, std::int16_t version)
 
 bool wants_auto_creation(const Node& node, const MetadataRequest& request) {
   return request.allow_auto_topic_creation && node.config.boolean("auto.create.topics.enable");
+}
+
+bool is_too_large_for_loop(const MetadataImage& image, const MetadataRequest& request, std::int16_t version) {
+  if (asks_for_all(request, version)) return image.partition_count > kPartitionsDescribedOnLoopMax;
+  if (image.partition_count <= kPartitionsDescribedOnLoopMax) return false;
+  std::size_t count = 0;
+  for (const auto& asked : *request.topics) {
+    const TopicImage* const topic =
+        asked.topic_id.unset() ? image.find(asked.name.value_or("")) : image.find(asked.topic_id);
+    count += topic != nullptr ? static_cast<std::size_t>(topic->partition_count) : 1;
+    if (count > kPartitionsDescribedOnLoopMax) return true;
+  }
+  return false;
 }
 
 /// Builds one answer; what it points at lives as long as itself.
@@ -262,8 +278,12 @@ boost::asio::awaitable<void> make_and_answer(Node& node, std::unique_ptr<KeptReq
   const auto make_it = [&](std::size_t i) { return make(node, *request, throttle, names[i]); };
   // Waiting for an etcd that is down would hold up the produce and fetch responses on this connection.
   if (node.metadata.applied().backend_available()) co_await together(node.lane.loop(), names.size(), make_it);
-  request->promise.complete(
-      MetadataAnswer(node, {request->message, request->head, request->client, request->client_id}).build());
+  const auto respond = [&] {
+    request->promise.complete(
+        MetadataAnswer(node, {request->message, request->head, request->client, request->client_id}).build());
+  };
+  if (!is_too_large_for_loop(*node.metadata.image(), request->message, request->head.version)) co_return respond();
+  co_await node.workers.finish(node.lane.loop(), respond);
 }
 
 }  // namespace
@@ -272,7 +292,8 @@ protocol::Result<Answer> answer_metadata(RequestContext& context) {
   MetadataRequest request;
   protocol::Reader in(context.body);
   TRY_DO(protocol::decode(in, context.version(), context.arena, request));
-  if (!names_to_make(context.node, context.client.permissions, request, context.version()).empty())
+  if (is_too_large_for_loop(*context.node.metadata.image(), request, context.version()) ||
+      !names_to_make(context.node, context.client.permissions, request, context.version()).empty())
     return answer_later<MetadataRequest>(context, make_and_answer);
   const ReplyHead head = context.head;
   return Answer(MetadataAnswer(context.node, {request, head, context.client, context.client_id}).build());

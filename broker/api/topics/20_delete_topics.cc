@@ -38,11 +38,18 @@ using TopicResult = DeleteTopicsResponse::DeletableTopicResult;
 
 constexpr std::int16_t kDeletionDisabledFrom = 3;
 
+/// Views go first and schedule topics next, so that one request can delete them with the topics that they name.
+int deletion_rank(const TopicImage* topic) {
+  if (topic != nullptr && topic->settings->view) return 0;
+  return topic != nullptr && topic->settings->schedule ? 1 : 2;
+}
+
 /// A topic that is to go, by its name or its id; or why it doesn't.
 struct Wish {
   std::optional<std::string_view> name;
   protocol::Uuid id;
   std::string_view objection;
+  int rank = deletion_rank(nullptr);
 };
 
 /// One for each topic: what is named twice, be it once by its id, is refused, once.
@@ -59,7 +66,7 @@ class Wishes {
     const Key key = topic == nullptr ? Key(name.value_or(""), id) : Key("", topic->id);
     const auto [place, is_new] = places_.emplace(key, all_.size());
     if (is_new) {
-      all_.push_back({name, id, {}});
+      all_.push_back({name, id, {}, deletion_rank(topic)});
       return;
     }
     Wish& first = all_[place->second];
@@ -149,14 +156,9 @@ boost::asio::awaitable<void> delete_topics(Node& node, std::unique_ptr<KeptReque
              version < kDeletionDisabledFrom ? ErrorCode::kInvalidRequest : ErrorCode::kTopicDeletionDisabled,
              "Topic deletion is disabled.");
   }
-  // Views go first and schedule topics next, so that one request can delete them with the topics that they name.
   std::vector<std::size_t> order(wishes.size());
   std::iota(order.begin(), order.end(), std::size_t{0});
-  std::ranges::stable_sort(order, {}, [&](std::size_t i) {
-    const TopicImage* const topic = wishes[i].name ? image->find(*wishes[i].name) : image->find(wishes[i].id);
-    if (topic != nullptr && topic->settings->view) return 0;
-    return topic != nullptr && topic->settings->schedule ? 1 : 2;
-  });
+  std::ranges::stable_sort(order, {}, [&](std::size_t i) { return wishes[i].rank; });
   constexpr std::int16_t kQuotaErrorFrom = 5;
   const MutationThrottle throttle(node, *request, kQuotaErrorFrom);
   const auto remove_it = [&](std::size_t i) {

@@ -26,9 +26,11 @@ PartitionDescriber::PartitionDescriber(MetadataLog& metadata, const MetadataImag
       listener_(listener),
       offline_(offline),
       read_only_(read_only),
-      local_offline_(metadata.applied().offline_replicas()) {
+      local_offline_(metadata.applied().offline_replicas()),
+      has_opening_epochs_(!image.clustered() && !metadata.applied().opening_epochs()->empty()) {
   if (local_offline_->empty()) return;
   sole_replica_offline_.error = protocol::ErrorCode::kLeaderNotAvailable;
+  sole_replica_offline_.leader_epoch = 0;
   sole_replica_offline_.replicas = sole_replica_offline_.offline = {protocol::BrokerId{image.node_id}};
   if (offline == OfflineReplicas::kOmit) omit_offline_replicas(sole_replica_offline_);
 }
@@ -44,6 +46,7 @@ const PartitionDescription& PartitionDescriber::describe(const PartitionState* s
   if (!is_new) return description;
   if (!image_.clustered()) {
     description.leader = protocol::BrokerId{image_.node_id};
+    description.leader_epoch = 0;
     description.replicas.push_back(description.leader);
     description.isr.push_back(description.leader);
     return description;

@@ -43,7 +43,7 @@ class PartitionDescriber {
     const PartitionDescription& description = describe(image_.stored_topic(topic), index);
     partition.partition_index = index;
     partition.leader_id = description.leader;
-    partition.leader_epoch = image_.clustered() ? description.leader_epoch : metadata_.leader_epoch(topic.id, index);
+    partition.leader_epoch = has_opening_epochs_ ? metadata_.leader_epoch(topic.id, index) : description.leader_epoch;
     partition.replica_nodes = description.replicas;
     partition.isr_nodes = description.isr;
     partition.offline_replicas = description.offline;
@@ -60,6 +60,7 @@ class PartitionDescriber {
   const OfflineReplicas offline_;
   const ReadOnlyLeaders read_only_;
   const std::shared_ptr<const PartitionRegistry::Keys> local_offline_;
+  const bool has_opening_epochs_;  // a single broker has a partition whose leader epoch is not 0
   PartitionDescription sole_replica_offline_;
   std::unordered_map<const PartitionState*, PartitionDescription> descriptions_;
 };

@@ -22,22 +22,10 @@
 #include "storage/errors.h"
 
 namespace braid::broker {
-namespace {
 
 namespace asio = boost::asio;
 using protocol::Result;
 using storage::StorageErrc;
-
-/// A store that has failed is about to go offline, which changes what there is to do.
-bool is_worth_retrying(const boost::system::error_code& error) {
-  return error == make_error_code(StorageErrc::not_yet) || error == make_error_code(StorageErrc::failed);
-}
-
-bool is_refused_for_space(const Result<void>& result) {
-  return result.error() == make_error_code(StorageErrc::disk_full);
-}
-
-}  // namespace
 
 DirectoryPlacement::DirectoryPlacement(PartitionRegistry& registry, MetadataLog& metadata, DirectoryLedger& ledger,
                                        const DeclaredLosses& lost)
@@ -56,21 +44,8 @@ DirectoryPlacement::DirectoryPlacement(PartitionRegistry& registry, MetadataLog&
   metadata.applied().use_replicas(*this);
 }
 
-void DirectoryPlacement::add_pending(const Key& key) {
-  if (pending_.size() == pending_.capacity()) {  // repetitions must not pile up while a round waits
-    make_distinct(pending_);
-    pending_.reserve(2 * pending_.size());
-  }
-  pending_.push_back(key);
-}
-
-DirectoryPlacement::KeyList DirectoryPlacement::take_pending() {
-  make_distinct(pending_);
-  return std::exchange(pending_, {});
-}
-
 void DirectoryPlacement::enqueue(const Key& key) {
-  add_pending(key);
+  pending_.add(key);
   work_.fire();
 }
 
@@ -87,9 +62,9 @@ void DirectoryPlacement::spare_copy_changed(const Key& key) {
 
 void DirectoryPlacement::store_opened() {
   has_spare_copies_ = true;
-  for (const Key& key : offline_.keys()) add_pending(key);
+  for (const Key& key : offline_.keys()) pending_.add(key);
   for (const auto& entry : ledger_.record().partitions)
-    if (loaded_ && !is_assigned(entry.first)) add_pending(entry.first);
+    if (loaded_ && !is_assigned(entry.first)) pending_.add(entry.first);
   work_.fire();
 }
 
@@ -119,8 +94,8 @@ asio::awaitable<Result<void>> DirectoryPlacement::open() {
   const auto image = metadata_.image();
   for (const auto& topic : image->by_id)
     for (std::int32_t index = 0; index < topic->partition_count; ++index)
-      if (image->hosts(*topic, index, image->node_id)) pending_.emplace_back(topic->id, index);
-  for (const auto& entry : ledger_.record().partitions) pending_.push_back(entry.first);
+      if (image->hosts(*topic, index, image->node_id)) pending_.add({topic->id, index});
+  for (const auto& entry : ledger_.record().partitions) pending_.add(entry.first);
   loaded_ = true;
   if (ledger_.has_file() && !metadata_.clustered()) producers_.start(metadata_.state().next_producer_id());
   Result<storage::LogPosition> done = co_await reconciled();
@@ -148,19 +123,27 @@ asio::awaitable<Result<void>> DirectoryPlacement::open() {
 void DirectoryPlacement::update(const MetadataChange& change) {
   for (const TopicChange& topic : change.topics)
     if (topic.after != nullptr) registry_.set_settings(topic.after->id, topic.after->settings);
-  const bool was_idle = pending_.empty();
-  for (const Key& key : close_logs_below_remote_end(registry_, change)) add_pending(key);
-  for (const Key& key : changed_partitions(change)) {
+  const bool was_idle = !pending_.has_next();
+  for (const Key& key : close_logs_below_remote_end(registry_, change)) pending_.add(key);
+  const KeyList changed = changed_partitions(change);
+  // Further rounds would each cost a ledger's fsyncs, and in a cluster a pass of replication over the whole topic.
+  const bool is_split = !ledger_.has_file() && !metadata_.clustered() &&
+                        (pending_.backlog_size() > 0 || changed.size() > PendingReplicas::kPerRoundMax);
+  if (is_split) {
+    pending_.defer(changed);
+    return work_.fire();
+  }
+  for (const Key& key : changed) {
     Partition* const partition = find(key);
     if (is_assigned_in(change.after, key) ? partition != nullptr
                                           : partition == nullptr && !ledger_.find(key) && !uncreated_.contains(key))
       continue;
     // A cluster's metadata is durable before it is applied, and replication expects the replica to go at once.
     if (partition != nullptr && metadata_.clustered() && registry_.remove(*partition).has_value()) ledger_.erase(key);
-    add_pending(key);
+    pending_.add(key);
   }
-  if (was_idle && !pending_.empty() && !ledger_.has_file()) reconcile_without_waiting();
-  if (!pending_.empty()) work_.fire();
+  if (was_idle && pending_.has_next() && !ledger_.has_file()) reconcile_without_waiting();
+  if (pending_.has_next()) work_.fire();
 }
 
 asio::awaitable<void> DirectoryPlacement::work() {
@@ -170,7 +153,7 @@ asio::awaitable<void> DirectoryPlacement::work() {
       warn_once("metadata", "cannot create or remove a partition; retrying", {{"cause", done.error().message()}});
     if (done.has_error() || !postponed_.empty()) {
       co_await delay(kReplicaRetryInterval);
-      for (const Key& key : std::exchange(postponed_, {})) add_pending(key);
+      for (const Key& key : std::exchange(postponed_, {})) pending_.add(key);
     } else {
       static_cast<void>(co_await work_.wait());
     }
@@ -178,21 +161,20 @@ asio::awaitable<void> DirectoryPlacement::work() {
 }
 
 asio::awaitable<Result<storage::LogPosition>> DirectoryPlacement::reconciled() {
-  if (!loaded_ || (pending_.empty() && !has_spare_copies_ && !reconciling_)) co_return end_position_;
+  const bool has_work = pending_.has_next() || pending_.backlog_size() > 0 || has_spare_copies_ || reconciling_;
+  if (!loaded_ || !has_work) co_return end_position_;
   co_await ledger_.lock();
   reconciling_ = true;
-  const KeyList keys = take_pending();
   Result<void> done = protocol::ok();
-  if (!keys.empty() || has_spare_copies_) done = co_await reconcile(keys);
-  while (is_worth_retrying(done.error()) && !registry_.lane().failed()) {
-    co_await registry_.lane().moved();
-    done = co_await reconcile(keys);
-  }
-  // What lacks space is retried in the background, so that it does not fail the changes that free some.
-  if (is_refused_for_space(done)) {
-    postponed_.insert(keys.begin(), keys.end());
-  } else if (done.has_error()) {
-    for (const Key& key : keys) add_pending(key);
+  for (std::size_t left = pending_.backlog_size();;) {
+    // After an error one round takes the rest, which may have removals that free space.
+    const std::size_t count = done.has_value() ? std::min(left, PendingReplicas::kPerRoundMax) : left;
+    pending_.admit(count);
+    left -= count;
+    const Result<void> round = co_await reconcile_pending();
+    if (done.has_value()) done = round;
+    if (left == 0) break;
+    co_await yield_to_own_loop();
   }
   if (done.has_error()) work_.fire();
   reconciling_ = false;
@@ -202,11 +184,29 @@ asio::awaitable<Result<storage::LogPosition>> DirectoryPlacement::reconciled() {
   co_return end_position_;
 }
 
+/// One round, with the ledger locked.
+asio::awaitable<Result<void>> DirectoryPlacement::reconcile_pending() {
+  const KeyList keys = pending_.take();
+  Result<void> done = protocol::ok();
+  if (!keys.empty() || has_spare_copies_) done = co_await reconcile(keys);
+  while (is_round_worth_retrying(done.error()) && !registry_.lane().failed()) {
+    co_await registry_.lane().moved();
+    done = co_await reconcile(keys);
+  }
+  // What lacks space is retried in the background, so that it does not fail the changes that free some.
+  if (is_refused_for_space(done)) {
+    postponed_.insert(keys.begin(), keys.end());
+  } else if (done.has_error()) {
+    for (const Key& key : keys) pending_.add(key);
+  }
+  co_return done;
+}
+
 /// Only for the partitions of the current change, whose listeners run next and so need no separate announcement. What
 /// fails is left to reconcile().
 void DirectoryPlacement::reconcile_without_waiting() {
   if (!ledger_.try_lock()) return;
-  const KeyList keys = take_pending();
+  const KeyList keys = pending_.take();
   Round round = begin_round(keys, metadata_.image());
   Result<void> done = remove_unassigned(round);
   if (done.has_value()) {
@@ -214,7 +214,8 @@ void DirectoryPlacement::reconcile_without_waiting() {
     done = create(round);
     serve(open_recorded(round));
   }
-  if (done.has_error()) pending_.insert(pending_.end(), keys.begin(), keys.end());
+  if (done.has_error())
+    for (const Key& key : keys) pending_.add(key);
   ledger_.unlock();
 }
 
@@ -238,7 +239,7 @@ asio::awaitable<Result<void>> DirectoryPlacement::reconcile(const KeyList& keys)
   if (done.has_value()) done = co_await create_and_record(round);
   follow_metadata(round);
   for (const Replica* const replica : round.unplaced) {
-    if (replica->topic == nullptr || is_worth_retrying(done.error())) continue;
+    if (replica->topic == nullptr || is_round_worth_retrying(done.error())) continue;
     uncreated_.insert(replica->key);
     offline_.set_away(replica->key);  // in a cluster another replica takes over
   }

@@ -10,6 +10,7 @@
 #include "broker/directories/disks/directory_ledger.h"
 #include "broker/directories/placement/declared_losses.h"
 #include "broker/directories/placement/offline_replicas.h"
+#include "broker/directories/placement/pending_replicas.h"
 #include "broker/directories/placement/remembered_producers.h"
 #include "broker/directories/placement/replica_mover.h"
 #include "broker/directories/placement/spare_copies.h"
@@ -23,6 +24,7 @@ namespace braid::broker {
 ///
 /// It works in rounds, each of which removes, creates and opens partitions. If the ledger has a file, a round waits for
 /// fsyncs between these steps. Otherwise it needs no wait, and shares the fsync of the metadata that caused it.
+/// A single broker with one directory splits a large change into several rounds, between which it serves requests.
 class DirectoryPlacement final : public LocalReplicas {
  public:
   /// The references must outlive this object. The partitions that are `lost` are created anew.
@@ -32,6 +34,7 @@ class DirectoryPlacement final : public LocalReplicas {
   boost::asio::awaitable<protocol::Result<void>> open() override;
   void update(const MetadataChange& change) override;
   boost::asio::awaitable<protocol::Result<storage::LogPosition>> reconciled() override;
+  std::size_t backlog_size() const override { return pending_.backlog_size(); }
   std::int64_t first_new_producer_id() override { return producers_.first_new_id(); }
   bool may_know_later_epoch(protocol::ProducerId id, std::int16_t epoch) override {
     return producers_.may_know_later_epoch(id, epoch);
@@ -72,12 +75,11 @@ class DirectoryPlacement final : public LocalReplicas {
 
   bool is_assigned(const Key& key) const { return is_assigned_in(*metadata_.image(), key); }
   Partition* find(const Key& key) const { return registry_.find(key.first, key.second); }
-  void add_pending(const Key& key);
-  KeyList take_pending();
   void enqueue(const Key& key);
   void spare_copy_changed(const Key& key);
   boost::asio::awaitable<void> work();
   void reconcile_without_waiting();
+  boost::asio::awaitable<protocol::Result<void>> reconcile_pending();
   boost::asio::awaitable<protocol::Result<void>> reconcile(const KeyList& keys);
 
   // The steps of a round, in this order.
@@ -104,7 +106,7 @@ class DirectoryPlacement final : public LocalReplicas {
   ReplicaMover mover_;
   SpareCopies spare_copies_;
   RememberedProducers producers_{registry_};
-  KeyList pending_;                    // in any order, and possibly repeated
+  PendingReplicas pending_;
   Keys emptied_;                       // of a single broker: their records are lost, and they are not recorded anew yet
   Keys postponed_;                     // their queues are being rebuilt, or a disk is full
   Keys uncreated_;                     // offline, because their creation has failed

@@ -5,6 +5,7 @@
 #include "broker/cluster/model/partition_state.h"
 #include "broker/directories/limits.h"
 #include "broker/partition/mirror_state.h"
+#include "storage/errors.h"
 
 namespace braid::broker {
 namespace {
@@ -16,6 +17,15 @@ constexpr std::int64_t kSecondsUntil2020 = 1'577'836'800;
 void make_distinct(std::vector<PartitionName>& keys) {
   if (!std::ranges::is_sorted(keys)) std::ranges::sort(keys);
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+}
+
+bool is_round_worth_retrying(const boost::system::error_code& error) {
+  return error == make_error_code(storage::StorageErrc::not_yet) ||
+         error == make_error_code(storage::StorageErrc::failed);
+}
+
+bool is_refused_for_space(const protocol::Result<void>& result) {
+  return result.error() == make_error_code(storage::StorageErrc::disk_full);
 }
 
 const TopicImage* assigned_topic(const MetadataImage& image, const PartitionName& key) {

@@ -7,6 +7,7 @@
 
 #include "broker/metadata/metadata_change.h"
 #include "protocol/base/clock.h"
+#include "protocol/base/result.h"
 #include "storage/layout/directory_record.h"
 
 /// The decisions of the placement that need no store.
@@ -16,6 +17,10 @@ using PartitionName = storage::DirectoryRecord::PartitionName;
 
 /// Sorts the keys and removes duplicates, in linear time if they are sorted already.
 void make_distinct(std::vector<PartitionName>& keys);
+
+/// A store that has failed is about to go offline, which changes what a round has to do.
+bool is_round_worth_retrying(const boost::system::error_code& error);
+bool is_refused_for_space(const protocol::Result<void>& result);
 
 /// The partition's topic if the image assigns a replica of it to this broker, and otherwise null.
 const TopicImage* assigned_topic(const MetadataImage& image, const PartitionName& key);

@@ -19,6 +19,7 @@
 #include "broker/metadata/topics/view_rules.h"
 #include "broker/runtime/random_uuid.h"
 #include "broker/runtime/resource_limits.h"
+#include "broker/runtime/spawn.h"
 #include "storage/errors.h"
 #include "storage/relocation/relocation_catalog.h"
 
@@ -27,6 +28,9 @@ namespace {
 
 namespace asio = boost::asio;
 using protocol::ErrorCode;
+
+/// A request starts the changes of many topics in one job. This makes each change a job of its own, in the same order.
+asio::awaitable<void> take_turn() { return yield_to_own_loop(); }
 
 TopicOutcome no_room() { return topic_error(ErrorCode::kKafkaStorageError, "The disk is full or has failed."); }
 
@@ -180,6 +184,7 @@ TopicOutcome Topics::preview(const NewTopic& wanted) const {
 }
 
 asio::awaitable<TopicOutcome> Topics::create(NewTopic wanted) {
+  co_await take_turn();
   if (follower_ != nullptr && !objection(wanted)) {
     const bool is_new = co_await follower_->forgotten();
     if (!is_new) co_return no_room();
@@ -205,6 +210,7 @@ asio::awaitable<TopicOutcome> Topics::create(NewTopic wanted) {
 }
 
 asio::awaitable<TopicOutcome> Topics::remove(protocol::Uuid id, Permissions permissions) {
+  co_await take_turn();
   MetadataImage::TopicPointer topic;
   TopicRemoval removal;
   const auto remove_it = [&] {
@@ -255,6 +261,7 @@ std::optional<TopicOutcome> Topics::growth_objection(std::string_view name, std:
 
 asio::awaitable<TopicOutcome> Topics::grow(std::string name, std::int32_t partition_count,
                                            std::optional<ReplicaAssignments> assignments) {
+  co_await take_turn();
   std::optional<TopicOutcome> no;
   const auto grow_it = [&] {
     no = growth_objection(name, partition_count, assignments);
