@@ -120,6 +120,10 @@ inline constexpr std::size_t kQueueMemoryBytes = 4096;
 /// broker's memory.
 inline constexpr std::size_t kQueueRoundBytes = std::size_t{8} << 20;
 
+/// Queues that are not full wait in memory until together they take this many times the tail: seven million batches.
+/// Beyond that, the longer ones are written too.
+inline constexpr std::size_t kQueueMemoryPerTailByte = 4;
+
 /// The same two thresholds in bytes of queue files. A batch takes 40 bytes in memory but 20 bytes per record on disk,
 /// so batches of many small records reach these first. One write-out is at most kQueueRoundFileBytes, which bounds how
 /// long it delays other tasks and a shutdown.
@@ -151,6 +155,9 @@ inline constexpr std::size_t kQueuesCheckedAtOnceMax = 1024;
 /// A checkpoint is taken after so many bytes at the latest: what a recovery then scans takes about half a second.
 inline constexpr std::int64_t kCheckpointIntervalBytes = std::int64_t{256} << 20;
 
+/// The lane encodes this much of a checkpoint at a time, in a few milliseconds.
+inline constexpr std::size_t kCheckpointPieceBytes = std::size_t{1} << 20;
+
 /// The CommitLog takes small checkpoints sooner: after this many bytes, if they add at most 3 % to what is written.
 inline constexpr std::int64_t kEarlyCheckpointBytesMin = std::int64_t{32} << 20;
 inline constexpr std::int64_t kLogBytesPerCheckpointByte = 32;
@@ -163,7 +170,7 @@ inline constexpr std::int64_t kSnapshotPieceBytes = std::int64_t{128} << 10;
 inline constexpr std::int64_t kDiskFullRetryMs = 1000;
 
 /// What a snapshot would take is looked at again when the log has grown by so much, or the partitions by so many: a
-/// look at 10,000 takes some 100 us.
+/// look at 10,000 takes some 100 us. With more partitions, both grow in proportion.
 inline constexpr std::int64_t kSnapshotMeasuredBytes = std::int64_t{16} << 20;
 inline constexpr std::size_t kSnapshotMeasuredPartitions = 1000;
 

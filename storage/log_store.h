@@ -12,6 +12,7 @@
 #include "protocol/base/clock.h"
 #include "protocol/base/recycled_memory.h"
 #include "protocol/base/result.h"
+#include "storage/batches/placement.h"
 #include "storage/batches/read_budget.h"
 #include "storage/env/mapping_set.h"
 #include "storage/files/file_position.h"
@@ -103,6 +104,7 @@ struct ReadRequest {
   Offset end;                                   // exclusive: what the reader may see, e.g. the high watermark
   std::size_t bytes_max = 0;                    // the first batch is returned even when it is larger
   std::optional<std::int64_t> timestamp_min{};  // batches without such a record or a later one may be passed over
+  LogPosition position_end{INT64_MAX};          // a shared log leaves out the batches from here on, except the first
 };
 
 /// A read decided on the lane and done anywhere. Plain data; may be dropped at any time, and must not outlive the
@@ -203,6 +205,10 @@ class LogStore {
   /// Any thread. Like read() for each plan, but returns only the batches that the budget admits, and lets the store
   /// merge the I/O of different partitions. There is one result for each plan.
   virtual ReadResults read_many(std::span<const ReadPlan> plans, ReadBudget budget);
+  /// Set if the batch at this offset would be read from a file that partitions share. Never waits for the disk.
+  virtual std::optional<Placement> estimate_placement(PartitionId /*partition*/, Offset /*from*/) const {
+    return std::nullopt;
+  }
   /// Any thread. Where a recent read from this offset met a corrupt batch, if the store knows. Never waits for the
   /// disk.
   virtual std::optional<FilePosition> find_damage(PartitionId /*partition*/, Offset /*from*/) const {

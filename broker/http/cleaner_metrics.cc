@@ -59,6 +59,9 @@ void add_cleaner(const MetricsSnapshot& snapshot, MetricFamilies& page) {
   page.gauge("braid_cleaner_relocation_backlog_bytes",
              "scattered bytes in the CommitLog that are waiting to be relocated")
       .add(snapshot.cleaner->backlog_bytes);
+  page.gauge("braid_cleaner_relocation_suspended",
+             "1 while so many partitions are being written that scattered records stay in the CommitLog")
+      .add(std::int64_t{snapshot.cleaner->is_scatter_suspended ? 1 : 0});
   page.gauge("braid_cleaner_overdue_bytes", "deleted bytes that should have left the disk by their topic's segment.ms")
       .add(snapshot.cleaner->overdue_log_bytes + snapshot.cleaner->overdue_segment_bytes);
   page.counter("braid_cleaner_compactions_total", "completed compaction passes").add(counters.compactions);

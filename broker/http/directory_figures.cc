@@ -52,6 +52,7 @@ std::shared_ptr<const storage::CleanerStatus> with_status(storage::CleanerStatus
   total.space.files.clear();
   total.blocked_compactions += more.blocked_compactions;
   total.backlog_bytes += more.backlog_bytes;
+  total.is_scatter_suspended = total.is_scatter_suspended || more.is_scatter_suspended;
   total.overdue_log_bytes += more.overdue_log_bytes;
   total.overdue_segment_bytes += more.overdue_segment_bytes;
   total.grace_left_ms = std::max(total.grace_left_ms, more.grace_left_ms);

@@ -144,7 +144,8 @@ Result<void> Cleaner::publish_status() {
                     .backlog_bytes = planning_.plan().backlog_bytes,
                     .overdue_log_bytes = planning_.overdue_log_bytes(),
                     .overdue_segment_bytes = shrinking_.overdue_bytes(),
-                    .blocked_compactions = access_.blocked_compactions().count()});
+                    .blocked_compactions = access_.blocked_compactions().count(),
+                    .is_scatter_suspended = planning_.plan().memory.is_scatter_suspended});
   return host_.on_lane([&] { status_.swap(latest); });
 }
 

@@ -33,6 +33,7 @@ struct CleanerStatus {
   std::int64_t overdue_log_bytes = 0;      // see LogErasure
   std::int64_t overdue_segment_bytes = 0;  // see ShrinkingJob
   std::int64_t blocked_compactions = 0;    // partitions that wait at damaged records
+  bool is_scatter_suspended = false;       // see PlannerMemory
 };
 
 /// Runs the jobs that free disk space. When CleanerSchedule says so, it surveys the partitions and passes that round to

@@ -16,6 +16,15 @@ inline constexpr int kCleanerPollsMax = 30'000;
 /// Partitions that one job on the lane surveys or changes: well below a millisecond.
 inline constexpr std::size_t kCleanedPerLaneJob = 128;
 
+/// With more partitions than this, one disk operation for each is no longer cheap. Scattered records then stay in the
+/// CommitLog, because a file would take more than two sweeps, and retention deletes small spans whole.
+inline constexpr std::size_t kManyPartitions = 8192;
+/// Such a span is searched only if it has this size, or if its file is older than the retention by this time.
+inline constexpr std::int64_t kSearchedSpanBytesMin = std::int64_t{1} << 20;
+inline constexpr std::int64_t kWholeSpanWaitMsMax = std::int64_t{6} * 60 * 60 * 1000;
+/// The pause between routine rounds counts once for each this many partitions, which keeps them below 1 % of a core.
+inline constexpr std::int64_t kPartitionsPerBackoff = 16'384;
+
 /// A survey lists at least this many of the files that the planner wants to examine, whatever the number of partitions.
 inline constexpr std::size_t kListedFilesMin = 4;
 

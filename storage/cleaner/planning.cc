@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/cleaner/limits.h"
 #include "storage/cleaner/survey/space_report.h"
 
 namespace braid::storage {
@@ -36,7 +37,13 @@ Result<void> PlanningJob::run_round(const CleanerRound& round) {
     state.resuming_bytes = layout.resuming_bytes(state.disk.total_bytes) + kRelocationSlackBytes;
   };
   TRY_DO(access_.host().on_lane(look));
+  const bool was_suspended = plan_.memory.is_scatter_suspended;
   plan_ = plan_cleaning(state, std::move(plan_.memory));
+  if (plan_.memory.is_scatter_suspended != was_suspended)
+    access_.host().report(CleanerHost::Severity::kInfo,
+                          was_suspended ? "relocation of scattered records has resumed"
+                                        : "relocation of scattered records is suspended while more than " +
+                                              std::to_string(kManyPartitions) + " partitions are being written");
   report_shortfall(state, round.files);
   overdue_log_bytes_ = erasure_.report_overdue(files, state.now_ms, state.uptime_ms);
   return carry_out(survey);

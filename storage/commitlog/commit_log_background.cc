@@ -138,7 +138,8 @@ std::unique_ptr<Chore> CommitLogBackground::next_chore(Instant now) {
   now_ = now;
   blocks_.observe(now);
   mark_idle(now);
-  dead_files_.step(checkpoints_.freed_may_go());
+  // Freeing a file changes all its partitions, which a checkpoint would have to copy at once.
+  if (!checkpoints_.is_encoding()) dead_files_.step(checkpoints_.freed_may_go());
   queue_formats_.step();
   std::unique_ptr<Chore> chore = choose_chore();
   running_chore_ = chore.get();
@@ -277,7 +278,9 @@ std::unique_ptr<StoreChore> CommitLogBackground::slice_map_chore() {
 }
 
 std::unique_ptr<StoreChore> CommitLogBackground::checkpoint_chore() {
-  return checkpoints_.next_chore(dead_files_.needs_checkpoint(checkpoints_.freed_may_go()));
+  auto chore = checkpoints_.next_chore(dead_files_.needs_checkpoint(checkpoints_.freed_may_go()));
+  if (const auto waiting = checkpoints_.take_waiting_queues()) queue_write_out_.measured(*waiting);
+  return chore;
 }
 
 /// An entry behind an idle log proves that what comes before it was synced.

@@ -179,6 +179,27 @@ Result<ReadPlan> CommitLogStore::plan_read(PartitionId partition, const ReadRequ
   return ReadPlan{partition, request, from->identity->generation.load(), from_memory, std::move(planned)};
 }
 
+std::optional<Placement> CommitLogStore::estimate_placement(PartitionId partition, Offset from) const {
+  const ShardPartition* const of = shard_.state.partition(partition);
+  if (of == nullptr || from < of->start.decided() || from >= of->queue.end()) return std::nullopt;
+  const auto in_memory = of->queue.find(from);
+  if (in_memory && (in_memory->run.size_bytes == 0 || in_memory->run.position >= shard_.tail.begin()))
+    return std::nullopt;
+  const PartitionSlices::Range living = of->slices.living(from);
+  if (living.empty()) return std::nullopt;
+
+  const Slice slice = living.front();
+  const auto file_bytes = static_cast<double>(
+      std::clamp<std::int64_t>(shard_.tail.end().value - slice.file.value, 1, background_.closing_file_bytes()));
+  const double passed = static_cast<double>(std::max(from, slice.first).value - slice.first.value) /
+                        static_cast<double>(slice.last.value + 1 - slice.first.value);
+  const LogPosition interpolated{slice.file.value + static_cast<std::int64_t>(passed * file_bytes)};
+  return Placement{
+      .position = in_memory ? in_memory->run.position : of->identity->read_hints.find(from).value_or(interpolated),
+      .batch_bytes = static_cast<std::size_t>(slice.bytes / std::max(slice.entries, 1)),
+      .share = static_cast<double>(slice.bytes) / file_bytes};
+}
+
 Offset CommitLogStore::find_time(PartitionId partition, std::int64_t timestamp) const {
   const ShardPartition* const in = shard_.state.partition(partition);
   check(in != nullptr, "the partition exists");

@@ -53,6 +53,7 @@ class CommitLogStore final : public LogStore {
   ReadResults read_many(std::span<const ReadPlan> plans, ReadBudget budget) override {
     return shard_.reader.read_many(plans, budget);
   }
+  std::optional<Placement> estimate_placement(PartitionId partition, Offset from) const override;
   Offset find_time(PartitionId partition, std::int64_t timestamp) const override;
   void keep_state(PartitionId partition, Offset as_of, ByteView state) override;
   Progress progress() const override { return shard_.progress.snapshot(); }

@@ -33,6 +33,7 @@ struct CommitLogOptions {
   std::int64_t essential_bytes = kEssentialBytes;
   std::size_t pooled_files_max = kPooledFilesMax;
   std::int64_t checkpoint_interval_bytes = kCheckpointIntervalBytes;
+  std::size_t checkpoint_piece_bytes = kCheckpointPieceBytes;
   std::size_t queue_memory_bytes = kQueueMemoryBytes;
   std::size_t queue_round_bytes = kQueueRoundBytes;
   std::size_t queues_checked_at_open = kQueuesCheckedAtOpenMax;

@@ -1,5 +1,6 @@
 #include "storage/consumequeue/run_ring.h"
 
+#include <algorithm>
 #include <bit>
 #include <utility>
 
@@ -10,20 +11,32 @@ namespace braid::storage {
 
 using protocol::check;
 
+namespace {
+
+/// Up to the size of a full queue the steps are small, because there may be 100,000 such rings.
+std::uint32_t ring_capacity_for(std::uint32_t runs) {
+  constexpr std::uint32_t kStepRuns = 16;
+  constexpr std::uint32_t kSteppedRunsMax = 128;
+  if (runs <= kStepRuns || runs > kSteppedRunsMax) return std::bit_ceil(std::max(runs, kQueueRunsMin));
+  return (runs + kStepRuns - 1) / kStepRuns * kStepRuns;
+}
+
+}  // namespace
+
 void RunRing::reserve(std::uint32_t runs) {
-  if (runs > capacity_) reallocate(std::bit_ceil(runs));
+  if (runs > capacity_) reallocate(ring_capacity_for(runs));
 }
 
 void RunRing::push_back(const QueueRun& run) {
   check(size_ == 0 || back().first < run.first, "runs rise");
-  if (size_ == capacity_) reallocate(capacity_ == 0 ? kQueueRunsMin : capacity_ * 2);
+  if (size_ == capacity_) reallocate(ring_capacity_for(size_ + 1));
   ++size_;
   (*this)[size_ - 1] = run;
 }
 
 void RunRing::pop_front() {
   check(size_ > 0, "there is a run to take");
-  head_ = (head_ + 1) & (capacity_ - 1);
+  head_ = slot_of(1);
   --size_;
 }
 
@@ -35,7 +48,7 @@ void RunRing::pop_back() {
 void RunRing::release() {
   constexpr std::uint32_t kSparseRatio = 8;
   if (size_ > capacity_ / kSparseRatio) return;
-  if (size_ != 0) return reallocate(std::bit_ceil(size_));
+  if (size_ != 0) return reallocate(ring_capacity_for(size_));
   runs_.reset();
   capacity_ = 0;
   head_ = 0;

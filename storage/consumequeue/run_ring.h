@@ -9,7 +9,7 @@
 namespace braid::storage {
 
 /// Runs in rising order of their first offset, taken off at both ends: all of a consume queue that is not in its files
-/// yet. Empty it owns no memory after release(); its capacity doubles from kQueueRunsMin. A value; one thread.
+/// yet. Empty it owns no memory after release(); its capacity grows from kQueueRunsMin. A value; one thread.
 class RunRing {
  public:
   bool empty() const { return size_ == 0; }
@@ -19,11 +19,11 @@ class RunRing {
   /// index < size(), checked. References last until the next push or release.
   QueueRun& operator[](std::uint32_t index) {
     protocol::check(index < size_, "the ring has this run");
-    return runs_[(head_ + index) & (capacity_ - 1)];
+    return runs_[slot_of(index)];
   }
   const QueueRun& operator[](std::uint32_t index) const {
     protocol::check(index < size_, "the ring has this run");
-    return runs_[(head_ + index) & (capacity_ - 1)];
+    return runs_[slot_of(index)];
   }
   QueueRun& front() { return (*this)[0]; }
   const QueueRun& back() const { return (*this)[size_ - 1]; }
@@ -43,10 +43,13 @@ class RunRing {
   std::uint32_t find(Offset offset) const;
 
  private:
+  std::uint32_t slot_of(std::uint32_t index) const {
+    return head_ + index - (head_ + index < capacity_ ? 0 : capacity_);
+  }
   void reallocate(std::uint32_t capacity);
 
   std::unique_ptr<QueueRun[]> runs_;
-  std::uint32_t capacity_ = 0;  // a power of two, or 0
+  std::uint32_t capacity_ = 0;
   std::uint32_t head_ = 0;
   std::uint32_t size_ = 0;
 };

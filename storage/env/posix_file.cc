@@ -130,17 +130,15 @@ std::uint64_t PosixFile::skip_hole(std::uint64_t at) {
 void PosixFile::prefetch(std::span<const FileRange> ranges) {
   if (is_paced()) return load_paced(*this, ranges);
   if (ranges.empty() || are_cached(descriptor_.number(), {ranges.back().at, ranges[ranges.size() / 2].at})) return;
-  for (const FileRange& range : ranges) {  // if the hint is refused, the reads are only slower
-    ReadProgress::step();
-    static_cast<void>(::posix_fadvise(descriptor_.number(), static_cast<off_t>(range.at),
-                                      static_cast<off_t>(range.bytes), POSIX_FADV_WILLNEED));
-  }
+  hint_unpaced(*this, ranges);
 }
 
 void PosixFile::read_ahead(std::uint64_t at, std::uint64_t bytes) {
-  if (bytes == 0 || are_cached(descriptor_.number(), {at, at + bytes / 3, at + bytes / 2, at + bytes - 1})) return;
+  if (bytes == 0) return;
+  const bool paced = is_paced();
+  if (!paced && are_cached(descriptor_.number(), {at, at + bytes / 3, at + bytes / 2, at + bytes - 1})) return;
   is_fetched_.store(true);
-  fetcher_->fetch(descriptor_.number(), scheduler().get(), at, bytes);
+  fetcher_->fetch(descriptor_.number(), scheduler().get(), at, bytes, paced ? this : nullptr);
 }
 
 }  // namespace braid::storage

@@ -16,6 +16,7 @@
 #include "storage/env/mapped_file.h"
 #include "storage/env/mapping_limits.h"
 #include "storage/env/mapping_registry.h"
+#include "storage/env/posix_paced_reads.h"
 #include "storage/env/read_progress.h"
 
 namespace braid::storage {
@@ -186,19 +187,11 @@ protocol::RecycledVector<ByteView> MappedFile::find_missing(std::span<const Byte
 }
 
 void MappedFile::prefetch(std::span<const ByteView> parts) const {
-  if (file_->is_paced()) {
-    protocol::RecycledVector<FileRange> ranges;
-    ranges.reserve(parts.size());
-    for (const ByteView part : parts) ranges.push_back({position_of(part), part.size()});
-    return file_->prefetch(ranges);
-  }
-  for (const ByteView part : parts) {
-    const std::size_t end = position_of(part) + part.size();
-    for (std::size_t at = position_of(part) / page_bytes() * page_bytes(); at < end; at += kPrefetchBytesMax) {
-      ReadProgress::step();
-      advise(bytes_.subspan(at, std::min(kPrefetchBytesMax, end - at)), MADV_WILLNEED);
-    }
-  }
+  protocol::RecycledVector<FileRange> ranges;
+  ranges.reserve(parts.size());
+  for (const ByteView part : parts) ranges.push_back({position_of(part), part.size()});
+  if (file_->is_paced()) return file_->prefetch(ranges);
+  hint_unpaced(*file_, ranges);
 }
 
 void MappedFile::release_pages() const { advise(bytes_, MADV_DONTNEED); }

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 #include <algorithm>
+#include <utility>
 
 #include "storage/env/io_scheduler.h"
 #include "storage/env/mapped_file.h"
@@ -14,6 +15,7 @@ namespace {
 
 constexpr std::uint64_t kSmallestPageBytes = 4096;
 constexpr auto kOperationBytesMax = static_cast<std::uint64_t>(kIoPieceBytes);
+constexpr std::uint64_t kRegionBytes = std::uint64_t{1} << 20;
 constexpr auto kReadGapBytesMax = static_cast<std::uint64_t>(kIoOperationBytes);
 
 std::int64_t cost_of(const FileRange& operation) {
@@ -21,15 +23,22 @@ std::int64_t cost_of(const FileRange& operation) {
 }
 
 /// The aligned pieces that the ranges touch, within [begin, end).
-std::vector<FileRange> touched_pieces(std::span<const FileRange> ranges, std::uint64_t begin, std::uint64_t end) {
+std::vector<FileRange> touched_pieces(std::span<const FileRange> ranges, std::uint64_t begin, std::uint64_t end,
+                                      std::uint64_t piece_bytes = kOperationBytesMax) {
   std::vector<FileRange> pieces;
   for (const FileRange& range : ranges) {
-    const std::uint64_t at = std::max(range.at / kOperationBytesMax * kOperationBytesMax, begin);
-    begin = std::clamp((range.at + range.bytes + kOperationBytesMax - 1) / kOperationBytesMax * kOperationBytesMax,
-                       begin, end);
+    const std::uint64_t at = std::max(range.at / piece_bytes * piece_bytes, begin);
+    begin = std::clamp((range.at + range.bytes + piece_bytes - 1) / piece_bytes * piece_bytes, begin, end);
     if (at < begin) pieces.push_back({at, begin - at});
   }
   return pieces;
+}
+
+/// Removes and returns the leading ranges that begin below `end`.
+std::span<const FileRange> take_below(std::span<const FileRange>& ranges, std::uint64_t end) {
+  const std::span<const FileRange> taken(ranges.begin(), std::ranges::lower_bound(ranges, end, {}, &FileRange::at));
+  ranges = ranges.subspan(taken.size());
+  return taken;
 }
 
 std::int64_t total_cost(std::span<const FileRange> operations) {
@@ -73,6 +82,43 @@ std::vector<FileRange> plan_read_operations(std::span<const FileRange> ranges) {
   return operations;
 }
 
+// The page cache is the record of all readers' demand. It needs no clock, and forgets what could not be shared anyway.
+std::vector<FileRange> widen_to_shared_regions(const File& file, std::span<const FileRange> missing,
+                                               std::int64_t operation_bytes) {
+  if (missing.size() < 2) return {missing.begin(), missing.end()};
+  const std::vector<FileRange> regions =
+      touched_pieces(missing, missing.front().at, missing.back().at + missing.back().bytes, kRegionBytes);
+  const std::vector<FileRange> all_holes = find_uncached(file, regions);
+  std::span<const FileRange> later_holes = all_holes;
+  std::vector<FileRange> widened;
+  for (const FileRange& region : regions) {
+    const std::span<const FileRange> own = take_below(missing, region.at + region.bytes);
+    const std::span<const FileRange> holes = take_below(later_holes, region.at + region.bytes);
+    // Between two holes lies an earlier read. It counts twice, because it stands for later readers too.
+    const std::int64_t reads = std::ssize(own) + 2 * std::max<std::int64_t>(std::ssize(holes) - 1, 0);
+    if (std::cmp_less(reads * operation_bytes, std::max(region.bytes, kRegionBytes))) {
+      widened.insert(widened.end(), own.begin(), own.end());
+    } else {
+      const std::uint64_t own_end = own.empty() ? 0 : own.back().at + own.back().bytes;
+      widened.push_back({region.at, std::max(region.at + region.bytes, own_end) - region.at});
+    }
+  }
+  return widened;
+}
+
+// If a hint is refused, the reads are only slower.
+void hint_unpaced(const File& file, std::span<const FileRange> ranges) {
+  // Many reads are in flight, so one costs less than under pacing.
+  constexpr std::int64_t kUnpacedOperationBytes = std::int64_t{16} << 10;
+  for (const FileRange& range : widen_to_shared_regions(file, ranges, kUnpacedOperationBytes)) {
+    for (std::uint64_t done = 0; done < range.bytes; done += kPrefetchBytesMax) {
+      ReadProgress::step();
+      start_reading(file.descriptor(),
+                    {range.at + done, std::min<std::uint64_t>(range.bytes - done, kPrefetchBytesMax)});
+    }
+  }
+}
+
 // A sweep over many partitions thins out at its ends. Single pages that were cached there would split the operations of
 // the next sweep, so a read that is dense as a whole loads whole pieces throughout.
 std::vector<FileRange> plan_paced_load(const File& file, std::span<const FileRange> ranges) {
@@ -80,9 +126,9 @@ std::vector<FileRange> plan_paced_load(const File& file, std::span<const FileRan
   if (missing.empty() || ranges.size() == 1) return plan_read_operations(missing);
   const std::uint64_t begin = ranges.front().at;
   const std::uint64_t end = ranges.back().at + ranges.back().bytes;
-  if (total_cost(ranges) >= total_cost(touched_pieces(ranges, begin, end)))
-    missing = find_uncached(file, touched_pieces(missing, begin, end));
-  return plan_read_operations(missing);
+  const bool is_dense = total_cost(ranges) >= total_cost(touched_pieces(ranges, begin, end));
+  missing = is_dense ? touched_pieces(missing, begin, end) : widen_to_shared_regions(file, missing, kIoOperationBytes);
+  return plan_read_operations(find_uncached(file, missing));
 }
 
 void load_paced(const File& file, std::span<const FileRange> ranges) {

@@ -6,11 +6,13 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <array>
 #include <system_error>
 #include <utility>
 
 #include "storage/env/descriptor.h"
 #include "storage/env/io_scheduler.h"
+#include "storage/env/posix_paced_reads.h"
 #include "storage/limits.h"
 
 namespace braid::storage {
@@ -44,15 +46,17 @@ PosixPageFetcher::~PosixPageFetcher() {
   if (thread_.joinable()) thread_.join();
 }
 
-void PosixPageFetcher::fetch(int descriptor, const IoScheduler* scheduler, std::uint64_t at, std::uint64_t bytes) {
+void PosixPageFetcher::fetch(int descriptor, const IoScheduler* scheduler, std::uint64_t at, std::uint64_t bytes,
+                             const File* paced) {
   {
     const std::lock_guard lock(mutex_);
     if (!has_thread()) return;
-    if (!parts_.empty() && parts_.back().descriptor == descriptor && parts_.back().end == at) {
+    if (!parts_.empty() && parts_.back().descriptor == descriptor && parts_.back().end == at &&
+        parts_.back().paced == paced) {
       parts_.back().end += bytes;
     } else {
       if (parts_.size() == kFetchPartsMax) parts_.pop_front();
-      parts_.push_back({descriptor, scheduler, at, at + bytes});
+      parts_.push_back({descriptor, scheduler, at, at + bytes, paced});
     }
   }
   changed_.notify_all();
@@ -77,12 +81,13 @@ bool PosixPageFetcher::has_thread() {
 void PosixPageFetcher::run() {
   static_cast<void>(::pthread_setname_np(::pthread_self(), "braid-fetch"));  // without its name it works as well
   const Descriptor nowhere = open_null_device();
+  const IoScope scope(IoClass::kForeground);
   std::unique_lock lock(mutex_);
   while (true) {
     changed_.wait(lock, [this] { return stopping_ || !parts_.empty(); });
     if (stopping_) return;
     Part& part = parts_.front();
-    if (IoPermit::is_needed(part.scheduler)) {  // the reader now loads its own pages
+    if (part.paced == nullptr && IoPermit::is_needed(part.scheduler)) {  // the reader now loads its own pages
       parts_.pop_front();
       continue;
     }
@@ -92,7 +97,11 @@ void PosixPageFetcher::run() {
     if (part.begin == part.end) parts_.pop_front();
     reading_ = piece.descriptor;
     lock.unlock();
-    read_pages(piece.descriptor, piece.begin, piece.end, nowhere.number());
+    if (piece.paced != nullptr) {
+      load_paced(*piece.paced, std::array{FileRange{piece.begin, piece.end - piece.begin}});
+    } else {
+      read_pages(piece.descriptor, piece.begin, piece.end, nowhere.number());
+    }
     lock.lock();
     reading_ = -1;
     changed_.notify_all();

@@ -14,6 +14,8 @@ namespace braid::storage {
 /// /dev/null, for writing. Its number is negative if there is no such device.
 Descriptor open_null_device();
 
+class File;
+
 /// Reads parts of files into the page cache on a thread of its own, as one stream: in the order in which they were
 /// asked for, as far ahead as the kernel does on this disk, and without copying a byte. Any thread; nobody waits for
 /// the disk but who closes a file.
@@ -26,8 +28,9 @@ class PosixPageFetcher {
 
   /// The descriptor stays open until forget(). With kFetchPartsMax waiting the oldest is given up: whoever wanted it is
   /// most likely past it. What is left of a part is dropped once the scheduler, which may be null and must otherwise
-  /// live as long, paces.
-  void fetch(int descriptor, const IoScheduler* scheduler, std::uint64_t at, std::uint64_t bytes);
+  /// live as long, paces. With `paced`, the descriptor's file, the part is instead read under permits.
+  void fetch(int descriptor, const IoScheduler* scheduler, std::uint64_t at, std::uint64_t bytes,
+             const File* paced = nullptr);
   /// Afterwards nothing is read from it any more: waits for a piece of kFetchPieceBytes at most.
   void forget(int descriptor);
 
@@ -37,6 +40,7 @@ class PosixPageFetcher {
     const IoScheduler* scheduler = nullptr;
     std::uint64_t begin = 0;
     std::uint64_t end = 0;
+    const File* paced = nullptr;
   };
   /// Under the mutex. False: the machine gives no thread.
   bool has_thread();

@@ -27,10 +27,14 @@ const RelocatedSegment& segment_to_read(const ReadPlan& plan, const RelocationEn
 
 bool RelocatedReader::is_relocated(const ReadPlan& plan) { return plan.generation == kRelocatedPlan; }
 
-Result<ReadPlan> RelocatedReader::plan_read(PartitionId partition, const ReadRequest& request) {
+bool RelocatedReader::is_in_segments(PartitionId partition, Offset offset) const {
   const auto* const tracked = table_.find(partition);
-  if (tracked == nullptr || !tracked->owns_start() || request.from >= tracked->entry->boundary)
-    return inner_.plan_read(partition, request);
+  return tracked != nullptr && tracked->owns_start() && offset < tracked->entry->boundary;
+}
+
+Result<ReadPlan> RelocatedReader::plan_read(PartitionId partition, const ReadRequest& request) {
+  if (!is_in_segments(partition, request.from)) return inner_.plan_read(partition, request);
+  const auto* const tracked = table_.find(partition);
   if (request.from < tracked->entry->start) return make_error_code(StorageErrc::offset_out_of_range);
   return ReadPlan{.partition = partition,
                   .request = request,

@@ -22,6 +22,7 @@ class RelocatedReader {
 
   void observe_corrupt_reads(Observer observer) { on_corrupt_ = std::move(observer); }
   Result<ReadPlan> plan_read(PartitionId partition, const ReadRequest& request);
+  bool is_in_segments(PartitionId partition, Offset offset) const;
   static bool is_relocated(const ReadPlan& plan);
   Result<ReadBatches> read(const ReadPlan& plan);
   /// Translates and reports the error of a read. read() does this by itself.

@@ -70,6 +70,9 @@ class RelocatingStore final : public LogStore {
   Result<ReadPlan> plan_read(PartitionId partition, const ReadRequest& request) override {
     return reader_.plan_read(partition, request);
   }
+  std::optional<Placement> estimate_placement(PartitionId partition, Offset from) const override {
+    return reader_.is_in_segments(partition, from) ? std::nullopt : inner_.estimate_placement(partition, from);
+  }
   Result<ReadBatches> read(const ReadPlan& plan) override { return reader_.read(plan); }
   ReadResults read_many(std::span<const ReadPlan> plans, ReadBudget budget) override;
   std::optional<FilePosition> find_damage(PartitionId partition, Offset from) const override {

@@ -29,6 +29,7 @@
 // - (id, n) is the n-th incremental request, which lists only the partitions that the client has changed. Its response
 //   lists only those with records, an error, or a new high watermark or log start offset.
 // - Partitions that returned records move to the end of the session, so that none starves.
+// - Lagging partitions that each have a tiny share of a shared log are served in log order instead; see FetchBacklog.
 //
 // Version 5 adds the log start offset, 6 KAFKA_STORAGE_ERROR (older clients get NOT_LEADER_OR_FOLLOWER), 7 sessions,
 // 9 the leader epoch, 11 fetching from followers, 12 the last fetched epoch, 13 topic ids in place of names, and 16 the

@@ -7,11 +7,24 @@
 #include "broker/api/data/fetch_validator.h"
 #include "broker/api/error_map.h"
 #include "broker/indexing/view_read.h"
+#include "broker/partition/hosted_store.h"
 #include "broker/partition/limits.h"
 #include "broker/runtime/wake.h"
 #include "protocol/base/check.h"
 
 namespace braid::broker {
+namespace {
+
+/// A step takes about a millisecond of the lane.
+constexpr std::size_t kPartitionsPerPlanStep = 512;
+/// With fewer reads, a pass validates all partitions that have news, so that the client learns of every change at once.
+constexpr std::size_t kPlannedReadsMin = 4096;
+/// A response of the preferred size has this many batches of 1 KiB.
+constexpr std::size_t kWindowsMax = 8192;
+/// A smaller session gets a slice of each partition, wherever in the log they are.
+constexpr std::size_t kBacklogSessionPartitionsMin = 32;
+
+}  // namespace
 
 FetchPass::FetchPass(Node& node, const FetchParams& params, const FetchContext& context)
     : node_(node),
@@ -26,12 +39,15 @@ FetchPass::FetchPass(Node& node, const FetchParams& params, const FetchContext& 
   if (params.connection_loop != nullptr) reader_.copy_on(*params.connection_loop);
 }
 
-void FetchPass::plan(ByteShare granted) {
+void FetchPass::begin(ByteShare granted) {
   protocol::check(results_.empty(), "the previous pass of a fetch has ended");
   memory_ = std::move(granted);
-  const FetchValidator validator(node_, params_, session_);
-  for (FetchedPartition& entry : session_.news()) plan_read(results_.emplace_back(validator.validate(entry)));
-
+  number_ = session_.begin_pass();
+  next_news_ = session_.news().begin();
+  leaves_news_ = false;
+  windows_.reset();
+  next_window_ = 0;
+  if (is_full_fetch_) results_.reserve(session_.size());
   changes_ = {};
   session_.on_news = [this](std::size_t appended_bytes) {
     changes_.appended_bytes += appended_bytes;
@@ -39,13 +55,87 @@ void FetchPass::plan(ByteShare granted) {
   };
 }
 
-void FetchPass::plan_read(FetchResult& result) {
-  if (result.is_urgent() || result.has_more) return;
-  const storage::ReadRequest request = read_request(result);
-  if (request.from >= request.end) return;
-  Partition& partition = *result.entry->partition();
+// Between steps, other work only appends to the news, so the iterator stays valid.
+bool FetchPass::plan_step() {
+  const FetchValidator validator(node_, params_, session_);
+  std::size_t left = kPartitionsPerPlanStep;
+  for (; !windows_ && next_news_ != session_.news().end() && !leaves_news_; --left) {
+    if (left == 0) return false;
+    plan_news(validator, *next_news_++);
+    leaves_news_ = has_planned_enough();
+  }
+  if (!windows_) select_windows();
+  for (; next_window_ < windows_->size(); --left) {
+    if (left == 0) return false;
+    plan_window(validator, (*windows_)[next_window_++]);
+  }
+  reader_.begin_with(first_window_read_);
+  return true;
+}
+
+/// An incremental response need not list every partition, and those that are left come first in the next one.
+bool FetchPass::has_planned_enough() const {
+  return !is_full_fetch_ && reader_.size() >= kPlannedReadsMin &&
+         reader_.expected_bytes() >=
+             std::min(params_.max_bytes, std::max(kFetchResponseBytesPreferred, params_.min_bytes));
+}
+
+void FetchPass::plan_news(const FetchValidator& validator, FetchedPartition& entry) {
+  if (std::exchange(entry.validated_in, number_) == number_) return;  // it has left the backlog during this pass
+  entry.result_index = results_.size();
+  FetchResult& result = results_.emplace_back(validator.validate(entry));
+  if (!wants_records(result)) return;
   result.has_more = true;
-  result.read_index = reader_.add(partition, request, params_.isolation);
+  if (!defer_if_sparse(result)) plan_read(result);
+}
+
+bool FetchPass::defer_if_sparse(const FetchResult& result) {
+  FetchedPartition& entry = *result.entry;
+  if (session_.size() < kBacklogSessionPartitionsMin || entry.view_settings) return false;
+  const Partition& partition = *entry.partition();
+  const auto placement = partition.store().log().estimate_placement(partition.place().stored, entry.position.from);
+  if (!placement || !FetchBacklog::is_sparse(*placement)) return false;
+  session_.defer(entry, *placement);
+  return true;
+}
+
+// Without a session each request lists all partitions again, so a response should serve many of them.
+void FetchPass::select_windows() {
+  first_window_read_ = reader_.size();
+  windows_.emplace();
+  if (session_.backlog().empty()) return;
+  const bool has_session = session_.id() != 0;
+  const std::size_t bytes = has_session ? std::min(params_.max_bytes, kFetchResponseBytesPreferred) : params_.max_bytes;
+  const std::size_t others_bytes = std::min(reader_.expected_bytes(), bytes / 2);
+  windows_ = session_.backlog().select({bytes - others_bytes, has_session ? kWindowsMax : session_.size()});
+  if (!is_full_fetch_) results_.reserve(results_.size() + windows_->size());
+  reader_.reserve(reader_.size() + windows_->size());
+}
+
+void FetchPass::plan_window(const FetchValidator& validator, const FetchBacklog::Window& window) {
+  auto& entry = static_cast<FetchedPartition&>(*window.entry);
+  if (std::exchange(entry.validated_in, number_) != number_) {
+    entry.result_index = results_.size();
+    results_.emplace_back();
+  }
+  // An earlier result is replaced, because a read must be planned in the step that has validated it.
+  FetchResult& result = results_[entry.result_index] = validator.validate(entry);
+  if (!wants_records(result)) return;
+  result.has_more = true;
+  result.is_windowed = true;
+  storage::ReadRequest request = read_request(result);
+  request.position_end = window.end;
+  result.read_index = reader_.add_window(*entry.partition(), request, params_.isolation, window.expected_bytes);
+}
+
+bool FetchPass::wants_records(const FetchResult& result) const {
+  return !result.is_urgent() && !result.has_more &&
+         result.next_offset() < visible_end(*result.entry->partition(), params_.isolation);
+}
+
+void FetchPass::plan_read(FetchResult& result) {
+  Partition& partition = *result.entry->partition();
+  result.read_index = reader_.add(partition, read_request(result), params_.isolation);
   if (const auto& settings = result.entry->view_settings)
     reader_.filter(*result.read_index, view_read(node_.indexer, *settings->view, partition, params_.isolation));
 }
@@ -59,7 +149,8 @@ storage::ReadRequest FetchPass::read_request(const FetchResult& result) const {
 RemoteTurns FetchPass::overdue_remote_reads() const {
   RemoteTurns turns(node_.registry);
   for (const FetchResult& result : results_)
-    if (result.read_index) turns.consider(*result.entry->partition(), read_request(result));
+    if (result.read_index && !result.is_windowed && result.entry->partition() != nullptr)
+      turns.consider(*result.entry->partition(), read_request(result));
   return turns;
 }
 
@@ -107,7 +198,8 @@ void FetchPass::drop_deferred_batches() {
 
 bool FetchPass::is_satisfied() const {
   if (has_deferred_batches()) return false;
-  const bool has_enough = reader_.must_respond() || reader_.available_bytes() >= params_.min_bytes;
+  const bool has_enough =
+      reader_.must_respond() || reader_.available_bytes() >= params_.min_bytes || (leaves_news_ && read_bytes() > 0);
   return (has_enough && !lacks_memory_) || session_.empty() || std::ranges::any_of(results_, &FetchResult::is_urgent);
 }
 
@@ -134,8 +226,14 @@ void FetchPass::commit(Reply& reply) {
 void FetchPass::discard() {
   session_.on_news = nullptr;
   // Later passes skip the partitions on which the client is up to date, so thousands of idle ones cost nothing.
-  for (const FetchResult& result : results_)
-    if (!is_full_fetch_ && !result.has_update()) update_session(result);
+  for (const FetchResult& result : results_) {
+    // The response must list what this pass has found, also for the partitions in the backlog.
+    if (is_full_fetch_ || result.has_update()) {
+      session_.add_news(*result.entry);
+    } else {
+      update_session(result);
+    }
+  }
   results_.clear();
   reader_.clear();
   memory_.reset();
@@ -158,6 +256,8 @@ void FetchPass::update_session(const FetchResult& result) {
     session_.to_the_end(entry);  // The other partitions come first in the next response, so that none starves.
   } else if (!result.has_more && !result.is_stale && !is_outdated(result)) {
     session_.no_news(entry);
+  } else if (result.is_windowed && (!result.has_more || result.is_stale)) {
+    session_.add_news(entry);  // Its place in the backlog no longer holds.
   }
 }
 
@@ -175,8 +275,8 @@ void FetchPass::update_metrics(const FetchResult& result) const {
 void FetchPass::prefetch_next_response() {
   const auto is_lagging = [](const FetchResult& result) {
     const Partition* const partition = result.entry->partition();
-    return result.read_index && result.has_more && !result.is_urgent() && !result.entry->view_settings &&
-           partition != nullptr && can_prefetch(*partition, result.next_offset());
+    return result.read_index && !result.is_windowed && result.has_more && !result.is_urgent() &&
+           !result.entry->view_settings && partition != nullptr && can_prefetch(*partition, result.next_offset());
   };
   // A quarter of the fetch memory is left for records that clients have asked for.
   ByteBudget& budget = node_.fetch_bytes;

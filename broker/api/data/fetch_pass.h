@@ -2,9 +2,12 @@
 
 #include <boost/asio/awaitable.hpp>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <utility>
+#include <vector>
 
 #include "broker/api/data/fetch_context.h"
 #include "broker/api/data/fetch_params.h"
@@ -20,18 +23,23 @@
 
 namespace braid::broker {
 
+class FetchValidator;
+
 /// One attempt to fill a Fetch response from those partitions of a session that have changed.
 ///
-/// A pass is plan(), then read(), and then either commit() or discard(). After discard(), the object serves the next
-/// pass. It is used on the lane, and charges its work to the client for which it was constructed.
+/// A pass is begin(), plan_step() until that returns true, read(), and then either commit() or discard(). After
+/// discard(), the object serves the next pass. It is used on the lane, and charges its work to the client for which it
+/// was constructed.
 class FetchPass {
  public:
   /// The arguments must outlive this object.
   FetchPass(Node& node, const FetchParams& params, const FetchContext& context);
 
-  /// Validates the partitions, and selects those that have records to read. `granted` is fetch memory for which the
-  /// fetch has queued.
-  void plan(ByteShare granted = {});
+  /// `granted` is fetch memory for which the fetch has queued.
+  void begin(ByteShare granted = {});
+  /// Validates some of the partitions, and selects those that have records to read. Returns true after the last. The
+  /// lane may do other work between two steps.
+  bool plan_step();
   /// Returns the planned remote reads that the fetch should wait for before it reads anything.
   RemoteTurns overdue_remote_reads() const;
 
@@ -62,13 +70,20 @@ class FetchPass {
   void discard();
 
  private:
-  /// What has happened to the session's partitions since plan().
+  /// What has happened to the session's partitions since begin().
   struct Changes {
     std::size_t appended_bytes = 0;
     bool has_other = false;  // for example a new leader or log start offset
   };
 
   storage::ReadRequest read_request(const FetchResult& result) const;
+  bool has_planned_enough() const;
+  void plan_news(const FetchValidator& validator, FetchedPartition& entry);
+  bool defer_if_sparse(const FetchResult& result);
+  void select_windows();
+  void plan_window(const FetchValidator& validator, const FetchBacklog::Window& window);
+  /// Returns false if the result needs no records.
+  bool wants_records(const FetchResult& result) const;
   void plan_read(FetchResult& result);
   bool reserve_memory();
   std::size_t read_limit() const;
@@ -89,6 +104,12 @@ class FetchPass {
   const SharedAccount account_;
 
   // These belong to the current pass.
+  std::uint64_t number_ = 0;
+  FetchSession::News::iterator next_news_;
+  bool leaves_news_ = false;                                  // the response was full before all were validated
+  std::optional<std::vector<FetchBacklog::Window>> windows_;  // set after the news
+  std::size_t next_window_ = 0;
+  std::size_t first_window_read_ = 0;
   protocol::RecycledVector<FetchResult> results_;
   VisibleReader reader_;
   ByteShare memory_;                // its part of fetch.memory.bytes

@@ -36,6 +36,7 @@ struct FetchResult {
   std::optional<std::size_t> read_index = std::nullopt;  // in the pass's VisibleReader; unset if nothing is read
   bool has_more = false;                                 // readable records are not in `batches`
   bool is_stale = false;                                 // the log changed during the read, which must be repeated
+  bool is_windowed = false;                              // the session's backlog has selected the read
 
   bool has_records() const { return batches.bytes() > 0; }
   bool has_diverged() const { return diverging_epoch.epoch >= 0; }

@@ -10,6 +10,7 @@
 #include "broker/partition/limits.h"
 #include "broker/partition/read/tier_status.h"
 #include "broker/runtime/client_scheduler.h"
+#include "broker/runtime/spawn.h"
 
 namespace braid::broker {
 
@@ -23,7 +24,25 @@ FetchRun::FetchRun(Node& node, FetchClient client, FetchParams params, FetchCont
 
 void FetchRun::start() {
   context_.session->busy = true;
-  pass_.plan();
+  pass_.begin();
+  if (pass_.plan_step()) return wait_for_remote_or_read();
+  spawn_owned(plan_first_pass());
+}
+
+/// Continues after a step that was not the last.
+boost::asio::awaitable<void> FetchRun::plan_in_steps() {
+  do {
+    co_await yield_to(node_.lane.loop());
+  } while (!pass_.plan_step());
+  co_await yield_to(node_.lane.loop());  // reading and responding are long steps too
+}
+
+boost::asio::awaitable<void> FetchRun::plan_first_pass() {
+  co_await plan_in_steps();
+  wait_for_remote_or_read();
+}
+
+void FetchRun::wait_for_remote_or_read() {
   RemoteTurns overdue = pass_.overdue_remote_reads();
   if (overdue.empty() || !node_.fetch_sessions.may_wait()) return read_first_pass();
   pass_.discard();
@@ -39,7 +58,8 @@ void FetchRun::read_first_pass() {
 
 boost::asio::awaitable<void> FetchRun::start_after(RemoteTurns overdue) {
   co_await overdue.wait();
-  pass_.plan();
+  pass_.begin();
+  if (!pass_.plan_step()) co_await plan_in_steps();
   read_first_pass();
 }
 
@@ -50,7 +70,8 @@ boost::asio::awaitable<void> FetchRun::wait_and_respond() {
     const FetchWait::Condition condition{deadline(), pass_.missing_bytes(), pass_.lacks_memory()};
     pass_.discard();
     has_expired = co_await wait.until(condition);
-    pass_.plan(wait.take_granted_memory());
+    pass_.begin(wait.take_granted_memory());
+    if (!pass_.plan_step()) co_await plan_in_steps();
     co_await pass_.read();
   }
   respond();

@@ -35,6 +35,9 @@ class FetchRun : public std::enable_shared_from_this<FetchRun> {
   void start();
 
  private:
+  boost::asio::awaitable<void> plan_in_steps();
+  boost::asio::awaitable<void> plan_first_pass();
+  void wait_for_remote_or_read();
   void read_first_pass();
   boost::asio::awaitable<void> start_after(RemoteTurns overdue);
   boost::asio::awaitable<void> wait_and_respond();

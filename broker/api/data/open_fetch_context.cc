@@ -46,6 +46,11 @@ FetchContext select_context(FetchSessions& sessions, const FetchRequest& request
 }
 
 void add_requested_partitions(const FetchRequest& request, FetchSession& session) {
+  if (session.empty()) {
+    std::size_t count = 0;
+    for (const FetchRequest::FetchTopic& topic : request.topics) count += topic.partitions.size();
+    session.reserve(count);
+  }
   for (const FetchRequest::FetchTopic& topic : request.topics) {
     for (const FetchRequest::FetchPartition& partition : topic.partitions) {
       session.ask({topic.topic_id, std::string(topic.topic), partition.partition},

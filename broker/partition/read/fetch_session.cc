@@ -41,20 +41,27 @@ FetchedPartition& FetchSession::ask(const FetchKey& key, const FetchPosition& po
 void FetchSession::forget(const FetchKey& key) { partitions_.erase(key); }
 
 void FetchSession::add_news(FetchedPartition& partition) {
+  partition.leave_backlog();
   if (!partition.has_news()) news_.push_back(partition);
 }
 
 void FetchSession::to_the_end(FetchedPartition& partition) {
-  if (partition.has_news()) news_.erase(News::s_iterator_to(partition));
+  no_news(partition);
   news_.push_back(partition);
 }
 
 void FetchSession::no_news(FetchedPartition& partition) {
+  partition.leave_backlog();
   if (partition.has_news()) news_.erase(News::s_iterator_to(partition));
 }
 
+void FetchSession::defer(FetchedPartition& partition, const storage::Placement& placement) {
+  no_news(partition);
+  backlog_.add(partition, &partition.partition()->store(), placement);
+}
+
 void FetchSession::got_news(FetchedPartition& partition, std::size_t bytes) {
-  add_news(partition);
+  if (bytes == 0 || !partition.is_in_backlog()) add_news(partition);
   if (on_news) on_news(bytes);
 }
 

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "broker/partition/partition.h"
+#include "broker/partition/read/fetch_backlog.h"
 #include "broker/runtime/request_hash.h"
 #include "broker/runtime/user_shares.h"
 #include "protocol/base/clock.h"
@@ -45,6 +46,7 @@ struct FetchPosition {
 /// tell. The lane's.
 class FetchedPartition final
     : public Follower,
+      public FetchBacklog::Entry,
       public boost::intrusive::list_base_hook<boost::intrusive::tag<struct FetchNews>,
                                               boost::intrusive::link_mode<boost::intrusive::auto_unlink>> {
  public:
@@ -66,6 +68,8 @@ class FetchedPartition final
   std::string resolved_name;  // in a session by id, the name that the id had when it was last found
   std::int64_t told_high_watermark = -1;
   std::int64_t told_start = -1;
+  std::uint64_t validated_in = 0;  // the latest pass that has a result for it
+  std::size_t result_index = 0;    // in that pass
 
  private:
   friend class FetchSession;
@@ -97,6 +101,7 @@ class FetchSession {
 
   /// Asked for, anew or at another position: it has news until it is looked at.
   FetchedPartition& ask(const FetchKey& key, const FetchPosition& position);
+  void reserve(std::size_t partitions) { partitions_.reserve(partitions); }
   void forget(const FetchKey& key);
 
   /// Those that may have something to tell, longest unanswered first.
@@ -107,6 +112,12 @@ class FetchSession {
   /// Answered: others come first next time.
   void to_the_end(FetchedPartition& partition);
   void no_news(FetchedPartition& partition);
+  /// Moves a partition from the news to the backlog, where appends do not concern it. The three functions above take it
+  /// out again.
+  void defer(FetchedPartition& partition, const storage::Placement& placement);
+  FetchBacklog& backlog() { return backlog_; }
+  /// Numbers the passes over this session from 1.
+  std::uint64_t begin_pass() { return ++passes_; }
 
   /// Called, until it is set anew, when something gets news.
   std::function<void(std::size_t bytes)> on_news;
@@ -132,6 +143,8 @@ class FetchSession {
                        protocol::RecyclingAllocator<std::pair<const FetchKey, FetchedPartition>>>
       partitions_;
   News news_;
+  FetchBacklog backlog_;
+  std::uint64_t passes_ = 0;
 };
 
 /// A fetch that waits for records; ends its place among them by being destroyed.

@@ -1,6 +1,7 @@
 #include "broker/partition/read/visible_reader.h"
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <span>
 #include <utility>
@@ -46,17 +47,37 @@ struct VisibleReader::Packed {
   FetchedBatches batches;
 };
 
-std::size_t VisibleReader::add(const Partition& partition, storage::ReadRequest request, Isolation isolation) {
+VisibleReader::Read& VisibleReader::append(const Partition& partition, storage::ReadRequest request,
+                                           Isolation isolation) {
   request.end = std::min(request.end, std::max(request.from, visible_end(partition, isolation)));
   reads_.push_back({partition.topic().id, partition.place().index, request, isolation, LogVersion::of(partition)});
   totals_.requested_bytes += request.bytes_max;
   totals_.partition_bytes_max = std::max(totals_.partition_bytes_max, request.bytes_max);
+  return reads_.back();
+}
+
+std::size_t VisibleReader::add(const Partition& partition, storage::ReadRequest request, Isolation isolation) {
+  const Read& added = append(partition, request, isolation);
   if (totals_.large_reads < kFetchResponseBytesPreferred / kFetchSliceBytesMin) {
-    const std::size_t expected = estimate_bytes(partition, request);
+    const std::size_t expected = estimate_bytes(partition, added.request);
     totals_.expected_bytes += expected;
     if (expected > kFetchSliceBytesMin) ++totals_.large_reads;
   }
   return reads_.size() - 1;
+}
+
+std::size_t VisibleReader::add_window(const Partition& partition, storage::ReadRequest request, Isolation isolation,
+                                      std::size_t expected_bytes) {
+  Read& added = append(partition, request, isolation);
+  added.window_bytes = std::max<std::size_t>(std::min(expected_bytes, request.bytes_max), 1);
+  totals_.expected_bytes += added.window_bytes;
+  return reads_.size() - 1;
+}
+
+void VisibleReader::begin_with(std::size_t index) {
+  if (index == reads_.size()) return;
+  std::ranges::rotate(reads_, std::next(reads_.begin(), static_cast<std::ptrdiff_t>(index)));
+  first_ = index;
 }
 
 // Equal slices keep the partitions at about the same place in a shared log, so that it is read sequentially.
@@ -115,7 +136,7 @@ bool VisibleReader::can_adopt(const Read& wanted, const Read& earlier) const {
 void VisibleReader::clear() {
   reads_.clear();
   totals_ = {};
-  round_begin_ = round_end_ = 0;
+  first_ = round_begin_ = round_end_ = 0;
 }
 
 boost::asio::awaitable<void> VisibleReader::read(std::size_t bytes_max) {
@@ -157,7 +178,8 @@ VisibleReader::Round VisibleReader::plan_round(std::size_t bytes_max) {
       next.outcome.error = plan.error();
       continue;
     }
-    expected_bytes += std::min(totals_.slice_bytes, estimate_bytes(*partition, next.request));
+    expected_bytes += next.window_bytes > 0 ? next.window_bytes
+                                            : std::min(totals_.slice_bytes, estimate_bytes(*partition, next.request));
     next.generation = plan->generation;
     if (mapped_reads_ != nullptr && !plan->from_memory) plan->mappings = mapped_reads_->mappings(partition->store());
     uses_mappings_ = uses_mappings_ || plan->mappings != nullptr;
@@ -252,7 +274,7 @@ void VisibleReader::finish_round(std::size_t bytes_max) {
     // If all partition limits fit, only an oversized first batch exceeds bytes_max, and Kafka keeps waiting then.
     const bool is_capped = bytes_max < totals_.requested_bytes;
     totals_.full = totals_.full || (is_capped && each.outcome.has_more && totals_.read_bytes + available > bytes_max);
-    totals_.lagging = totals_.lagging || is_a_segment_behind(each);
+    totals_.lagging = totals_.lagging || each.window_bytes > 0 || is_a_segment_behind(each);
     totals_.read_bytes += bytes;
     totals_.mapped_bytes += each.outcome.batches.mapped_bytes;
     totals_.available_bytes += available;

@@ -65,9 +65,16 @@ class VisibleReader {
   /// Adds a read that begins at or above the log start, and ends at visible_end() at the latest. Returns its index for
   /// outcome().
   std::size_t add(const Partition& partition, storage::ReadRequest request, Isolation isolation);
+  /// The same for a read that has a position_end, and is expected to return this much.
+  std::size_t add_window(const Partition& partition, storage::ReadRequest request, Isolation isolation,
+                         std::size_t expected_bytes);
+  /// Lets the reads from this index on take their part of the limit first. Called at most once, after the last add().
+  void begin_with(std::size_t index);
   /// Replaces the read with this index, which then has a round of its own.
   void filter(std::size_t index, FilteredRead filtered) { reads_[index].filtered = std::move(filtered); }
   bool empty() const { return reads_.empty(); }
+  std::size_t size() const { return reads_.size(); }
+  void reserve(std::size_t reads) { reads_.reserve(reads); }
   /// The sum of the partitions' limits.
   std::size_t requested_bytes() const { return totals_.requested_bytes; }
   /// An estimate of what the reads will return. It stops growing once it is large.
@@ -88,7 +95,9 @@ class VisibleReader {
   /// The same as a coroutine.
   boost::asio::awaitable<void> read(std::size_t bytes_max);
 
-  Outcome& outcome(std::size_t index) { return reads_[index].outcome; }
+  Outcome& outcome(std::size_t index) {
+    return reads_[index >= first_ ? index - first_ : index + reads_.size() - first_].outcome;
+  }
   std::size_t read_bytes() const { return totals_.read_bytes; }
   std::size_t mapped_bytes() const { return totals_.mapped_bytes; }
   /// What the outcomes count against fetch.memory.bytes.
@@ -111,6 +120,7 @@ class VisibleReader {
     std::uint64_t generation = 0;  // of its plan
     Outcome outcome = {};
     FilteredRead filtered = {};
+    std::size_t window_bytes = 0;  // expected of a read with a position_end
   };
   struct Totals {
     std::size_t requested_bytes = 0;
@@ -129,6 +139,7 @@ class VisibleReader {
   enum class Round : std::uint8_t { kNone, kOnLane, kOnLoop, kOnDisks, kFiltered };
   struct Packed;
 
+  Read& append(const Partition& partition, storage::ReadRequest request, Isolation isolation);
   Round plan_round(std::size_t bytes_max);
   /// Returns nothing if the read has passed over all remote offsets, and continues in the local log.
   std::optional<Round> plan_remote_round(Read& remote, const Partition& partition);
@@ -155,6 +166,7 @@ class VisibleReader {
   bool is_speculative_ = false;
   bool skips_empty_batches_ = false;
   protocol::RecycledVector<Read> reads_;
+  std::size_t first_ = 0;  // the index that add() returned for reads_[0]
   Totals totals_;
 
   // The current round: one plan for each read in [round_begin_, round_end_) that has no error.

@@ -116,7 +116,7 @@ std::map<TopicId, LogDeadlines::Topic> LogDeadlines::list_topics(const Survey& s
       topic = listed != topics_.end() ? listed->second : Topic{.first_file = active_file_.value_or(LogPosition{0})};
       topic.partitions = 0;
     }
-    ++topic.partitions;
+    topic.partitions += partition.represented;
     if (!partition.internal) topic.segment_ms = erasure_ms(partition.configured);
   }
   return topics;

@@ -56,6 +56,10 @@ Result<void> StoreAccess::update_shared_files(std::vector<SharedFile>& files) {
     const Result<SharedFile> loaded = file.active ? file : is_known ? *before : layout.load(file);
     if (loaded.has_value()) {
       files.emplace_back(*loaded).living = file.living;
+      if (file.active && partition_count_ > kManyPartitions) {  // only retention by whole spans needs its age
+        const Result<SharedFile> dated = layout.load(file);
+        if (dated.has_value()) files.back().created_ms = dated->created_ms;
+      }
     } else if (!is_missing(loaded.error())) {  // a missing one has just been freed
       outcome = loaded.error();
     }
@@ -69,14 +73,19 @@ Result<Survey> StoreAccess::survey(std::span<const SharedFile> files, std::span<
   listed_ = choose_listed_files(files, ids.size(), wanted, surveyed_spans_max_);
   // The sizes of duplicates need not be exact, and their number is not limited by that of the live spans.
   const ListedFiles newest = choose_listed_files(files, ids.size(), {}, surveyed_spans_max_);
-  partition_count_ = ids.size();
   Survey all;
-  all.reserve(ids.size());
+  all.reserve(std::min(ids.size(), partition_count_ + kManyPartitions));
+  bool follows_unwritten = false;
   const auto add = [&](std::size_t index) {
     if (!store_.layout().contains(ids[index])) return;
+    const PartitionView view = store_.view(ids[index]);
+    const bool is_unwritten = ids.size() > kManyPartitions && view.end.value == 0;
+    if (std::exchange(follows_unwritten, is_unwritten) && is_unwritten && all.back().entry.key.topic == view.topic) {
+      ++all.back().represented;
+      return;
+    }
     SurveyedPartition& partition = all.emplace_back();
     partition.id = ids[index];
-    const PartitionView view = store_.view(partition.id);
     const PartitionKey key{view.topic, view.queue};
     partition.topic_name = view.name;
     partition.truncations = store_.table().truncations(partition.id);
@@ -96,7 +105,13 @@ Result<Survey> StoreAccess::survey(std::span<const SharedFile> files, std::span<
     }
     counters_.surveyed_spans += std::ssize(partition.spans) + std::ssize(partition.duplicates);
   };
-  TRY_DO(visit_each(ids.size(), add));
+  // The survey grows between the lane's jobs, because moving it takes long.
+  for (std::size_t begin = 0; begin < ids.size(); begin += kManyPartitions) {
+    const std::size_t count = std::min(ids.size() - begin, kManyPartitions);
+    if (all.capacity() < all.size() + count) all.reserve(std::min(ids.size(), 2 * (all.size() + count)));
+    TRY_DO(visit_each(count, [&](std::size_t index) { add(begin + index); }));
+  }
+  partition_count_ = all.size();
   return all;
 }
 

@@ -44,8 +44,10 @@ std::int64_t CleanerSchedule::until_retention_ms(const Observation& seen, const 
                   wait_until(plan.next_retention_ms, seen.now_ms));
 }
 
-std::int64_t CleanerSchedule::until_compaction_ms(const Observation& seen) const {
-  return wait_until(later_by(compaction_at_ms_, settings_.backoff_ms), seen.uptime_ms);
+std::int64_t CleanerSchedule::until_compaction_ms(const Observation& seen, const Plan& plan) const {
+  const std::int64_t backoffs = std::max<std::int64_t>(plan.memory.partition_count / kPartitionsPerBackoff, 1);
+  const std::int64_t pause_ms = std::min(settings_.backoff_ms, INT64_MAX / backoffs) * backoffs;
+  return wait_until(later_by(compaction_at_ms_, pause_ms), seen.uptime_ms);
 }
 
 std::int64_t CleanerSchedule::idle_ms(const Observation& seen, const Plan& plan) const {
@@ -53,7 +55,7 @@ std::int64_t CleanerSchedule::idle_ms(const Observation& seen, const Plan& plan)
       is_urgent(seen.traffic, plan))
     return 0;
   return std::min(
-      {until_retention_ms(seen, plan), until_compaction_ms(seen), wait_until(plan.next_plan_ms, seen.now_ms)});
+      {until_retention_ms(seen, plan), until_compaction_ms(seen, plan), wait_until(plan.next_plan_ms, seen.now_ms)});
 }
 
 std::optional<CleanerSchedule::Checks> CleanerSchedule::begin_round(const Observation& seen, const Plan& plan) {
@@ -61,7 +63,7 @@ std::optional<CleanerSchedule::Checks> CleanerSchedule::begin_round(const Observ
   is_requested_ = false;
   deletions_ = seen.deletions;
   latest_.disk_full = seen.has_refused || (latest_.disk_full && !latest_.compaction);
-  latest_.compaction = until_compaction_ms(seen) == 0;
+  latest_.compaction = until_compaction_ms(seen, plan) == 0;
   latest_.retention = until_retention_ms(seen, plan) == 0;
   if (latest_.compaction) compaction_at_ms_ = seen.uptime_ms;
   if (latest_.retention) {

@@ -50,7 +50,7 @@ class CleanerSchedule {
 
  private:
   std::int64_t until_retention_ms(const Observation& seen, const Plan& plan) const;
-  std::int64_t until_compaction_ms(const Observation& seen) const;
+  std::int64_t until_compaction_ms(const Observation& seen, const Plan& plan) const;
 
   CleanerSettings settings_;
   std::optional<std::int64_t> retention_at_ms_;      // uptime of the latest check

@@ -94,7 +94,7 @@ void follow_refusals(const DirectoryState& state, bool frees_space, Plan& plan) 
 /// Decides between the running moves and new ones, and adds the optional ones if nothing stands against them.
 void choose_moves(const DirectoryState& state, Boundaries for_space, Boundaries for_erasure, Plan& plan) {
   PlannerMemory& memory = plan.memory;
-  Boundaries scattered = find_scattered(state);
+  Boundaries scattered = find_scattered(state, memory);
   for (const auto& [index, boundary] : scattered) plan.backlog_bytes += state.survey[index].unmoved_bytes(boundary);
 
   // A refusal counts even while the disk shows free space, as it does with a quota.

@@ -45,6 +45,7 @@ struct PlannerMemory {
 
   AppendedBytes scattered_at;  // when scattered records were last considered
   std::int64_t partition_count = 0;
+  bool is_scatter_suspended = false;  // too many partitions are being written for those moves to pay
   std::map<PartitionId, Failures> failures;
 
   LogPosition rewritten_into;  // the file that was active when the internal topics were last rewritten for erasure

@@ -15,7 +15,7 @@ Boundaries plan_for_space(const DirectoryState& state, Plan& plan);
 Boundaries plan_for_erasure(const DirectoryState& state, Plan& plan);
 
 /// The partitions whose records in the CommitLog are scattered and worth a copy.
-Boundaries find_scattered(const DirectoryState& state);
+Boundaries find_scattered(const DirectoryState& state, PlannerMemory& memory);
 /// Which of them move now, and the records that keep files with many second copies on the disk.
 Boundaries plan_for_scattered(const DirectoryState& state, Boundaries scattered, Plan& plan);
 

@@ -69,6 +69,15 @@ std::int64_t copy_bytes_min(const SurveyedPartition& partition, std::int64_t tai
                   kCopyBytesPerCatalogByte * catalog_bytes);
 }
 
+/// Whether the partition has records in the newest GiB of the log.
+bool is_being_written(const SurveyedPartition& partition, const DirectoryState& state) {
+  constexpr std::int64_t kRecentLogBytes = std::int64_t{1} << 30;
+  if (!partition.is_in_shared_files() || state.files.size() <= 2) return partition.is_in_shared_files();
+  const Span& last = partition.spans.back();
+  const LogPosition recent{state.files.back().file.position.value - kRecentLogBytes};
+  return std::max(last.last_log_file, *last.log_file) >= std::min(recent, state.files.last(2).front().file.position);
+}
+
 /// A partition that cannot move, for example because it is corrupt, keeps the duplicates of all others on the disk.
 bool has_too_many_duplicates(const DirectoryState& state) {
   std::int64_t largest_bytes = 0;
@@ -115,12 +124,18 @@ Boundaries find_remainders(const DirectoryState& state, bool is_urgent, Plan& pl
 bool is_scatter_due(const PlannerMemory& memory, AppendedBytes appended, std::int64_t tail_bytes) {
   const std::int64_t small_bytes_min =
       std::min(kSmallBytesPerSurveyedPartition, tail_bytes / kTailBytesPerCopyByte) * memory.partition_count;
-  return tail_bytes > 0 && appended.all - memory.scattered_at.all >= tail_bytes / 2 &&
+  return tail_bytes > 0 && !memory.is_scatter_suspended && appended.all - memory.scattered_at.all >= tail_bytes / 2 &&
          appended.small - memory.scattered_at.small > small_bytes_min;
 }
 
-Boundaries find_scattered(const DirectoryState& state) {
+// Emptying a file takes a copy for each of its partitions, and a sweep for each kSweptPartitionsMax of them.
+Boundaries find_scattered(const DirectoryState& state, PlannerMemory& memory) {
+  const auto is_active = [&](const SurveyedPartition& partition) { return is_being_written(partition, state); };
+  const auto relocates = [](const SurveyedPartition& partition) { return partition.policy.relocates_scattered; };
+  memory.is_scatter_suspended = std::cmp_greater(std::ranges::count_if(state.survey, is_active), kManyPartitions) &&
+                                std::ranges::any_of(state.survey, relocates);
   Boundaries scattered;
+  if (memory.is_scatter_suspended) return scattered;
   for (std::size_t index = 0; index < state.survey.size(); ++index) {
     const SurveyedPartition& partition = state.survey[index];
     if (!partition.policy.relocates_scattered || !partition.is_in_shared_files()) continue;
@@ -129,6 +144,9 @@ Boundaries find_scattered(const DirectoryState& state) {
         partition.unmoved_bytes(end) >= copy_bytes_min(partition, state.tail_bytes))
       scattered[index] = end;
   }
+  // The same holds for the old files of partitions that have fallen idle.
+  if (scattered.size() > kManyPartitions)
+    std::erase_if(scattered, [&](const auto& each) { return !is_active(state.survey[each.first]); });
   return scattered;
 }
 
@@ -137,6 +155,7 @@ Boundaries plan_for_scattered(const DirectoryState& state, Boundaries scattered,
   const bool was_due = is_scatter_due(memory, state.appended, state.tail_bytes);
   if (was_due) memory.scattered_at = state.appended;
   memory.partition_count = std::ssize(state.survey);
+  if (memory.is_scatter_suspended) return {};
   const std::int64_t half_tail_bytes = state.tail_bytes / 2;
   if (state.files.empty() || state.files.back().file.position.value + state.files.back().file.bytes < half_tail_bytes)
     return {};

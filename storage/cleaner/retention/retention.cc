@@ -39,6 +39,18 @@ bool needs_age_mark(const SurveyedPartition& partition, std::int64_t now_ms) {
   return partition.has_unusable_timestamps(done, now_ms);
 }
 
+/// With many partitions, a span goes whole, as a segment does in Kafka. A search would take several reads for each.
+bool waits_for_whole_span(const SurveyedPartition& partition, const Span& span, const CleanerRound& round) {
+  if (round.survey.size() <= kManyPartitions || !span.log_file || span.bytes >= kSearchedSpanBytesMin) return false;
+  const CleaningPolicy& policy = partition.policy;
+  if (policy.retention_ms < 0) return true;
+  const auto file = std::ranges::lower_bound(round.files, *span.log_file, {}, &SharedFile::position);
+  const bool is_listed = file != round.files.end() && file->position == span.log_file;
+  if (!is_listed || (file->active && file->created_ms == 0)) return true;  // a later check knows its age
+  const std::int64_t wait_ms = std::min(policy.segment_ms / 2, kWholeSpanWaitMsMax);
+  return round.now_ms < later_by(later_by(file->created_ms, policy.retention_ms), wait_ms);
+}
+
 }  // namespace
 
 struct Retention::Measurement {
@@ -53,6 +65,12 @@ struct Retention::Search {
   Expiry expiry;
   const Span* span = nullptr;  // in which it continues
   std::unique_ptr<SpanIndex> index = {};
+
+  /// Takes the spans that have expired whole, and sets `span` if the next one must be searched.
+  void take_spans(const CleanerRound& round) {
+    span = expiry.take_spans();
+    if (span != nullptr && waits_for_whole_span(partition, *span, round)) span = nullptr;
+  }
 };
 
 Result<void> Retention::run_round(const CleanerRound& round) {
@@ -153,12 +171,12 @@ Result<void> Retention::expire_once(std::vector<SurveyedPartition*>& unfinished,
   for (auto next = searches.begin(); next != searches.end();) {
     std::vector<Search*> active;
     for (; next != searches.end() && active.size() < kJointSearchesMax; ++next) {
-      next->span = next->expiry.take_spans();
+      next->take_spans(round);
       const Span* const first = find_first_batch(*next);
       if (next->span != nullptr && (first == nullptr || next->expiry.is_due(*first))) active.push_back(&*next);
     }
     while (!active.empty()) {
-      TRY(active, advance(active));
+      TRY(active, advance(active, round));
     }
   }
   std::vector<const Search*> at_merged_span;
@@ -174,7 +192,8 @@ Result<void> Retention::expire_once(std::vector<SurveyedPartition*>& unfinished,
   return protocol::ok();
 }
 
-Result<std::vector<Retention::Search*>> Retention::advance(const std::vector<Search*>& searches) {
+Result<std::vector<Retention::Search*>> Retention::advance(const std::vector<Search*>& searches,
+                                                           const CleanerRound& round) {
   TRY_DO(access_.visit_each(searches.size(), [&](std::size_t index) {
     searches[index]->index = access_.open_index(searches[index]->partition, *searches[index]->span);
   }));
@@ -196,7 +215,7 @@ Result<std::vector<Retention::Search*>> Retention::advance(const std::vector<Sea
 
   std::vector<Search*> continuing;
   for (Search* const search : searches) {
-    search->span = search->expiry.take_spans();
+    search->take_spans(round);
     if (search->span != nullptr) continuing.push_back(search);
   }
   return continuing;

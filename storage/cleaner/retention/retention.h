@@ -46,7 +46,7 @@ class Retention final : public CleanerJob {
   Result<void> expire(const CleanerRound& round);
   Result<void> measure_span(Measurement& measurement, std::vector<StoreAccess::JointScan>& scans);
   /// Continues the searches in the spans that they have reached. Returns those that have reached a further one.
-  Result<std::vector<Search*>> advance(const std::vector<Search*>& searches);
+  Result<std::vector<Search*>> advance(const std::vector<Search*>& searches, const CleanerRound& round);
   /// The batch at the search's cut, if an earlier check has left it there.
   const Span* find_first_batch(const Search& search) const;
   bool offer(Search& search, const Span& batch);

@@ -30,8 +30,9 @@ Result<void> remove_freed_file(LogFiles& files, LogPosition file, std::optional<
 void DeadFiles::keep_room() {
   const LogPosition end = shard_.tail.end();
   const std::size_t partitions = shard_.state.partitions().size();
-  if (measured_end_ && end.value - measured_end_->value < kSnapshotMeasuredBytes &&
-      partitions < measured_partitions_ + kSnapshotMeasuredPartitions)
+  const std::size_t scale = 1 + measured_partitions_ / (10 * kSnapshotMeasuredPartitions);
+  if (measured_end_ && end.value - measured_end_->value < kSnapshotMeasuredBytes * static_cast<std::int64_t>(scale) &&
+      partitions < measured_partitions_ + kSnapshotMeasuredPartitions * scale)
     return;
   measured_end_ = end;
   measured_partitions_ = partitions;

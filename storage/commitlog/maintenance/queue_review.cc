@@ -44,6 +44,9 @@ QueueContent queue_content(const ShardPartition& partition) {
 
 void QueueReview::note_change(const ShardPartition& partition) {
   if (partition.identity->awaits_review) return;
+  const QueueContent content{.offsets = partition.queue.end().value - partition.queue.begin().value};
+  const bool is_small = queue_size_bytes(QueueFormat::kRocketMq, content) <= kSmallQueueBytesMax;
+  if (is_small && partition.identity->queue_format.load() == QueueFormat::kRocketMq) return;
   partition.identity->awaits_review = true;
   changed_.push_back(partition.id);
 }

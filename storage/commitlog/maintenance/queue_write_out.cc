@@ -49,14 +49,17 @@ bool wastes_file_space(const ShardPartition& partition) {
 
 }  // namespace
 
-QueueWriteOut::QueueWriteOut(OpenShard& shard) : shard_(shard) {
-  for (const auto& [id, partition] : shard.state.partitions())
+QueueWriteOut::QueueWriteOut(OpenShard& shard) : shard_(shard), full_bytes_(shard.options.queue_memory_bytes) {
+  for (const auto& [id, partition] : shard.state.partitions()) {
     if (is_full(partition)) full_.insert(id);
+    waiting_.bytes += partition.queue.waiting_bytes();
+    waiting_.count += partition.queue.run_count() > 0 ? 1U : 0U;
+  }
 }
 
 bool QueueWriteOut::is_full(const ShardPartition& partition) const {
   const ConsumeQueue& queue = partition.queue;
-  if (queue.waiting_bytes() > shard_.options.queue_memory_bytes) return true;
+  if (queue.waiting_bytes() > full_bytes_) return true;
   // A range of lost offsets can have any length and is no reason to write.
   return !is_compact(partition) && unwritten_units(queue) > kFullQueueUnits && queue.run(0).run.size_bytes > 0;
 }
@@ -71,11 +74,14 @@ void QueueWriteOut::grown(const ShardPartition& partition, std::size_t from_byte
   if (filled_memory || filled_file) full_.insert(partition.id);
   gathered_bytes_ += queue.waiting_bytes() - from_bytes;
   gathered_units_ += units;
+  waiting_.bytes += queue.waiting_bytes() - from_bytes;
+  waiting_.count += from_bytes == 0 ? 1 : 0;
 }
 
 void QueueWriteOut::begin_round_if_due() {
   if (!round_.empty() || (gathered_bytes_ < shard_.options.queue_round_bytes && gathered_units_ < kRoundUnits)) return;
   is_behind_ = gathered_bytes_ >= 2 * shard_.options.queue_round_bytes || gathered_units_ >= 2 * kRoundUnits;
+  add_longer_queues();
   round_.assign(full_.begin(), full_.end());
   full_.clear();
   // Before the write-out, so that a queue that is still busy keeps its memory.
@@ -84,6 +90,24 @@ void QueueWriteOut::begin_round_if_due() {
   gathered_bytes_ = 0;
   gathered_units_ = 0;
   defer_mostly_unused();
+}
+
+// Partitions take turns, so that each write is about twice as long as the average queue, and the rounds are even.
+void QueueWriteOut::add_longer_queues() {
+  full_bytes_ = shard_.options.queue_memory_bytes;
+  const std::size_t bytes_max = kQueueMemoryPerTailByte * static_cast<std::size_t>(shard_.options.tail_bytes);
+  if (waiting_.bytes <= bytes_max) return;
+  full_bytes_ = std::min(full_bytes_, bytes_max / std::max<std::size_t>(waiting_.count, 1));
+  const auto& partitions = shard_.state.partitions();
+  std::size_t left_bytes = waiting_.bytes;
+  auto next = partitions.lower_bound(next_shortened_);
+  for (std::size_t visited = 0; visited < partitions.size() && left_bytes > bytes_max; ++visited, ++next) {
+    if (next == partitions.end()) next = partitions.begin();
+    next_shortened_ = PartitionId{next->first.value + 1};
+    if (!is_full(next->second)) continue;
+    full_.insert(next->first);
+    left_bytes -= std::min(left_bytes, next->second.queue.waiting_bytes());
+  }
 }
 
 void QueueWriteOut::defer_mostly_unused() {
@@ -160,7 +184,10 @@ void QueueWriteOut::finish(const std::vector<Item>& items, bool disk_full) {
     if (disk_full) {
       partition->queue.give_back();
     } else {
+      const std::size_t before_bytes = partition->queue.waiting_bytes();
       partition->queue.written();
+      waiting_.bytes -= std::min(waiting_.bytes, before_bytes - partition->queue.waiting_bytes());
+      if (partition->queue.run_count() == 0 && waiting_.count > 0) --waiting_.count;
     }
     if (is_full(*partition) && (disk_full || item.is_partial)) {
       round_.push_back(item.partition);

@@ -33,6 +33,9 @@ inline constexpr std::size_t kReservedEntriesMax = 16 * 1024;
 /// Fewer partitions gain little from being read at the same place in the log.
 inline constexpr std::size_t kAlignedSlicesMin = 8;
 
+/// After a dense window of the log, as much again is read ahead, up to this.
+inline constexpr std::int64_t kWindowReadAheadBytesMax = std::int64_t{32} << 20;
+
 /// A mapping reads ahead only this far below the tail, so that it never loads blocks that are about to be written.
 inline constexpr std::int64_t kReadAheadMarginBytes = std::int64_t{32} << 20;
 

@@ -3,12 +3,16 @@
 #include <algorithm>
 #include <array>
 #include <functional>
+#include <iterator>
 #include <limits>
+#include <ranges>
 #include <utility>
 
+#include "protocol/records/record_batch.h"
 #include "storage/commitlog/format/commit_log_format.h"
 #include "storage/commitlog/read/limits.h"
 #include "storage/commitlog/read/mapped_loader.h"
+#include "storage/env/io_admission.h"
 #include "storage/env/resource_shortage.h"
 #include "storage/errors.h"
 #include "storage/limits.h"
@@ -24,6 +28,8 @@ std::size_t add(Extents& extents, LogPosition begin, std::int32_t size_bytes) {
   return batch_bytes_min(size_bytes);
 }
 
+bool has_window(const ReadPlan& plan) { return plan.request.position_end.value != INT64_MAX; }
+
 const PlannedRead& planned_of(const ReadPlan& plan) { return *static_cast<const PlannedRead*>(plan.source.get()); }
 
 }  // namespace
@@ -36,12 +42,13 @@ std::shared_ptr<const PlannedRead> plan_of(const ShardPartition& partition, cons
   const Offset end = std::min(request.end, queue.end());
   planned->files_end = std::min(queue.written_end(), end);
   constexpr std::size_t kOfMostReads = 16;
-  planned->extents.reserve(kOfMostReads);
+  if (request.position_end.value == INT64_MAX) planned->extents.reserve(kOfMostReads);
   if (request.from >= end) return planned;
   std::size_t bytes = 0;
   for (std::uint32_t index = queue.first_run_from(request.from); index < queue.run_count(); ++index) {
     const QueueRun run = queue.run(index).run;
     if (run.first >= end || run.position.value + run.size_bytes > written.value) break;
+    if (!planned->extents.empty() && run.position >= request.position_end) break;
     bytes += add(planned->extents, run.position, run.size_bytes);
     if (bytes > request.bytes_max || run.size_bytes == 0) break;
   }
@@ -65,7 +72,7 @@ ReadResults LogReader::read_many(std::span<const ReadPlan> plans, ReadBudget bud
   MappedLoader mapped({options_.geometry, options_.seed, tail_.begin()}, log_files_, plans.size());
   if (!std::ranges::all_of(plans, &ReadPlan::from_memory)) {
     if (budget.aligns_slices) align(selections);
-    fetch_ahead(selections);
+    if (!fetch_next_window(plans, selections)) fetch_ahead(selections);
     for (std::size_t i = 0; i < plans.size(); ++i)
       mapped.add(i, plans[i], *planned_of(plans[i]).identity, selections[i].from, selections[i].extents);
     mapped.load();
@@ -156,11 +163,15 @@ LogReader::Selection LogReader::select(const ReadPlan& plan, ReadBudget& budget)
       doubt_unless_trimmed(plan, planned);
       break;
     }
+    if (count > 0 && extent.begin >= plan.request.position_end) break;
     selection.limited = !budget.take(batch_bytes_min(extent.size_bytes), bytes, plan.request.bytes_max);
     if (selection.limited) break;
     bytes += batch_bytes_min(extent.size_bytes);
     ++count;
   }
+  selection.batch_count = count;
+  if (count < selection.extents.size() && plan.request.from < planned.files_end)
+    selection.following = selection.extents[count].begin;
   selection.extents.resize(count);
   return selection;
 }
@@ -171,6 +182,12 @@ Result<ReadBatches> LogReader::finish(const ReadPlan& plan, const Selection& sel
   if (planned.identity->generation.load() != plan.generation) return make_error_code(StorageErrc::stale_read);
   if (collector.suspects_queue()) doubt_unless_trimmed(plan, planned);
   found.limited = selection.limited;
+  if (selection.following.value > 0 && found.batches.size() == selection.batch_count) {
+    const Offset next = !found.offsets.empty()  ? found.offsets.back().end
+                        : found.batches.empty() ? selection.from
+                                                : Offset{protocol::RecordBatch(found.batches.back()).next_offset()};
+    planned.identity->read_hints.note(plan.request.from, next, selection.following);
+  }
   if (!found.batches.empty() || !(selection.error || collector.failed())) return found;
   // Trimmed since it was planned: the files that it needs may be gone, and nothing is damaged.
   if (plan.request.from.value < planned.identity->start.load())
@@ -208,10 +225,11 @@ Result<Extents> LogReader::extents_in_files(const ReadPlan& plan, const PlannedR
   const auto take = [&](const Extent& extent) {
     is_sound = is_possible(extent);  // nothing is allocated because a damaged unit says so
     if (is_sound) bytes += add(extents, extent.begin, extent.size_bytes);
-    complete = is_sound && bytes <= bytes_max;
+    complete = is_sound && bytes <= bytes_max && (extents.size() < 2 || extent.begin < plan.request.position_end);
     return complete;
   };
-  const Result<void> scanned = queues_.scan(name, {plan.request.from, planned.files_end, bytes_max}, std::cref(take));
+  const QueueScan range{plan.request.from, planned.files_end, has_window(plan) ? 0 : bytes_max};
+  const Result<void> scanned = queues_.scan(name, range, std::cref(take));
   if (scanned.has_value() && is_sound) return extents;
   complete = false;
   if (is_resource_shortage(scanned.error())) return scanned.error();
@@ -284,6 +302,31 @@ void LogReader::fetch_ahead(std::span<const Selection> selections) {
     const std::lock_guard lock(ahead_mutex_);
     next = ahead_.next(span, bytes);
   }
+  read_ahead(next);
+}
+
+// The disk would otherwise be idle while the response is sent and the consumer prepares its next request.
+bool LogReader::fetch_next_window(std::span<const ReadPlan> plans, std::span<const Selection> selections) {
+  const std::ptrdiff_t count = std::ranges::count_if(plans, has_window);
+  if (count == 0) return false;
+  // A few reads may have windows of their own.
+  auto windowed = plans | std::views::filter(has_window);
+  const LogPosition end = std::next(windowed.begin(), count / 2)->request.position_end;
+  LogPosition begin = end;
+  std::int64_t cost_bytes = 0;
+  for (std::size_t i = 0; i < plans.size(); ++i) {
+    if (plans[i].request.position_end != end) continue;
+    for (const Extent& extent : selections[i].extents) {
+      begin = std::min(begin, extent.begin);
+      cost_bytes += std::max<std::int64_t>(extent.size_bytes, kIoOperationBytes);
+    }
+  }
+  const std::int64_t bytes = end.value - begin.value;
+  if (cost_bytes >= bytes) read_ahead({end, LogPosition{end.value + std::min(bytes, kWindowReadAheadBytesMax)}});
+  return true;
+}
+
+void LogReader::read_ahead(Stretch next) {
   // What is in memory is not read from the disk, and the writer may be at work there.
   next.end = std::min(next.end, tail_.begin());
   while (next.begin < next.end) {

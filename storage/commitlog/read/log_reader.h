@@ -75,6 +75,8 @@ class LogReader {
     Offset from = {};
     Extents extents = {};  // at rising positions
     bool limited = false;
+    std::size_t batch_count = 0;  // that were selected at first
+    LogPosition following = {};   // of the batch after those, if the queue's files have told it
   };
 
   /// Any thread: this queue's files don't hold what they should.
@@ -107,6 +109,9 @@ class LogReader {
   static void keep_front(std::span<Selection> selections, std::size_t bytes);
   /// Has the disk fetch what readers will come to next, where they take all of the log.
   void fetch_ahead(std::span<const Selection> selections);
+  /// The same for reads that end at a common position. Returns false if these are not such reads.
+  bool fetch_next_window(std::span<const ReadPlan> plans, std::span<const Selection> selections);
+  void read_ahead(Stretch next);
 
   const Options options_;
   const Tail& tail_;

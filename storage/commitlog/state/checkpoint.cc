@@ -13,6 +13,7 @@
 #include "protocol/wire/reader.h"
 #include "protocol/wire/writer.h"
 #include "storage/commitlog/format/identity.h"
+#include "storage/commitlog/state/checkpoint_encoder.h"
 #include "storage/commitlog/state/slice_digest.h"
 #include "storage/commitlog/state/slice_map.h"
 #include "storage/consumequeue/consume_queue_format.h"
@@ -25,51 +26,14 @@ using protocol::Bytes;
 using protocol::Reader;
 using protocol::Writer;
 
-constexpr std::uint32_t kMagic = 0x42524350;   // "BRCP"
-constexpr std::uint32_t kSealed = UINT32_MAX;  // in place of a slice count: the CRC of a slice map follows
+constexpr std::uint32_t kMagic = 0x42524350;  // "BRCP"
 constexpr std::size_t kHeaderBytes = 64;
 constexpr std::size_t kCoveredFrom = 8;
-constexpr std::size_t kRunBytes = 4 + 8 + 4 + 8 + 8;
-constexpr std::size_t kSliceBytes = 4 + kEncodedSliceBytes;
 
 std::uint32_t header_crc(ByteView slot) {
   return protocol::crc32c(slot.subspan(kCoveredFrom, kHeaderBytes - kCoveredFrom));
 }
 std::uint32_t store_crc(const protocol::Uuid& store) { return protocol::crc32c(std::as_bytes(std::span(store.bytes))); }
-
-/// A lost range may be longer than a run's count: it is cut into several.
-std::int64_t count_of(Offset first, const ConsumeQueue::Found& found) {
-  return std::min<std::int64_t>(found.end.value - first.value, INT32_MAX);
-}
-
-std::uint32_t encoded_runs(const ConsumeQueue& queue) {
-  std::uint32_t runs = queue.run_count();
-  // Hardly any queue has a range to cut: the runs of all queues need not be read for it.
-  if (queue.end().value - queue.begin().value <= INT32_MAX) return runs;
-  for (std::uint32_t i = 0; i < queue.run_count(); ++i) {
-    const auto found = queue.run(i);
-    runs += static_cast<std::uint32_t>((found.end.value - found.run.first.value - 1) / INT32_MAX);
-  }
-  return runs;
-}
-
-/// Units of a queue that its files don't have, run by run.
-void encode_queue(const ConsumeQueue& queue, std::uint32_t runs, Writer& out) {
-  out.i64(std::max(queue.written_end(), queue.begin()).value);
-  out.u32(runs);
-  for (std::uint32_t i = 0; i < queue.run_count(); ++i) {
-    const auto found = queue.run(i);
-    for (Offset at = found.run.first; at < found.end;) {
-      const std::int64_t count = count_of(at, found);
-      out.i32(static_cast<std::int32_t>(count));
-      out.i64(found.run.position.value);
-      out.i32(found.run.size_bytes);
-      out.i64(found.run.tag_hash);
-      out.i64(found.run.timestamp_max);
-      at.value += count;
-    }
-  }
-}
 
 ConsumeQueue decode_queue(Offset start, Reader& in) {
   const Offset written_end{in.i64()};
@@ -77,7 +41,7 @@ ConsumeQueue decode_queue(Offset start, Reader& in) {
   if (!in.ok()) return ConsumeQueue();
   ConsumeQueue queue = ConsumeQueue::restored(start, written_end);
   const std::uint32_t runs = in.u32();
-  if (runs > in.remaining() / kRunBytes) in.fail();
+  if (runs > in.remaining() / kCheckpointRunBytes) in.fail();
   if (in.ok()) queue.reserve_runs(std::min(runs, kQueueRunsMax));
   LogPosition before{0};
   for (std::uint32_t i = 0; in.ok() && i < runs; ++i) {
@@ -98,52 +62,6 @@ ConsumeQueue decode_queue(Offset start, Reader& in) {
     if (position.value != 0) before = position;
   }
   return queue;
-}
-
-std::size_t size_of_removals(const ShardState& state) {
-  std::size_t size = 4;
-  for (const Removal& removal : state.removals()) size += 16 + 4 + 2 + removal.name.size() + 1;
-  return size;
-}
-
-/// Slices by file, as they are encoded: the partition's number in this slot beside each.
-using SlicesOfFiles = std::map<LogPosition, std::vector<std::pair<std::uint32_t, Slice>>>;
-
-/// A partition on its way into a slot.
-struct Encoding {
-  PartitionRecordView record;
-  const ConsumeQueue* queue = nullptr;
-  std::uint32_t runs = 0;
-  LogPosition first_file;
-};
-
-std::size_t encoded_size(const SlicesOfFiles& files) {
-  std::size_t size = 4;
-  for (const auto& [file, slices] : files) size += 8 + 4 + slices.size() * kSliceBytes;
-  return size;
-}
-
-void encode_files(const SlicesOfFiles& files, const ShardState& state, Writer& out) {
-  out.u32(static_cast<std::uint32_t>(files.size()));
-  for (const auto& [file, slices] : files) {
-    out.i64(file.value);
-    if (const auto sealed = state.sealed().find(file); sealed != state.sealed().end()) {
-      out.u32(kSealed);
-      out.u32(sealed->second);
-      continue;
-    }
-    out.u32(static_cast<std::uint32_t>(slices.size()));
-    for (const auto& [number, slice] : slices) {
-      out.u32(number);
-      encode_slice(slice, out);
-    }
-  }
-}
-
-/// Files are sealed in log order, so only the last slices of a partition are visited.
-void add_unsealed(const PartitionSlices& slices, std::uint32_t number, const ShardState& state, SlicesOfFiles& files) {
-  const LogPosition from{state.sealed().empty() ? INT64_MIN : state.sealed().rbegin()->first.value + 1};
-  for (const Slice& slice : slices.from_file(from)) files[slice.file].emplace_back(number, slice);
 }
 
 /// A partition that was read from a slot. Slices below `first_file` are those of a deleted predecessor.
@@ -213,7 +131,7 @@ void decode_files(const std::vector<Restored>& partitions, const SealedSource& s
     if (file.value < 0 || file.value == INT64_MAX || (i > 0 && file <= *state.files().rbegin())) in.fail();
     state.restore_file(file);
     const std::uint32_t slices = in.u32();
-    if (slices == kSealed) {
+    if (slices == kSealedFileMark) {
       if (state.sealed().size() != i) in.fail();
       state.seal(file, in.u32());
       continue;
@@ -231,17 +149,6 @@ void decode_files(const std::vector<Restored>& partitions, const SealedSource& s
   state.count_restored_slices();
 }
 
-void encode_removals(const ShardState& state, Writer& out) {
-  out.u32(static_cast<std::uint32_t>(state.removals().size()));
-  for (const Removal& removal : state.removals()) {
-    out.uuid(removal.topic);
-    out.i32(removal.queue.value);
-    out.u16(static_cast<std::uint16_t>(removal.name.size()));
-    out.bytes(protocol::as_bytes(removal.name));
-    out.boolean(removal.topic_gone);
-  }
-}
-
 void decode_removals(ShardState& state, Reader& in) {
   const std::uint32_t removals = in.u32();
   for (std::uint32_t i = 0; in.ok() && i < removals; ++i) {
@@ -253,18 +160,6 @@ void decode_removals(ShardState& state, Reader& in) {
     removal.topic_gone = in.boolean();
     if (in.ok()) state.removals().push_back(std::move(removal));
   }
-}
-
-/// The list is left out when it is empty. Programs that do not know the compact format reject a slot that has it, and
-/// so never mistake leftover files for a queue.
-std::size_t size_of_compact(std::span<const std::uint32_t> numbers) {
-  return numbers.empty() ? 0 : 4 + 4 * numbers.size();
-}
-
-void encode_compact(std::span<const std::uint32_t> numbers, Writer& out) {
-  if (numbers.empty()) return;
-  out.u32(static_cast<std::uint32_t>(numbers.size()));
-  for (const std::uint32_t number : numbers) out.u32(number);
 }
 
 void decode_compact_list(const std::vector<Restored>& partitions, Reader& in) {
@@ -313,55 +208,37 @@ ReadHead read_head(ByteView begin, std::uint64_t slot_bytes, const protocol::Uui
   return head;
 }
 
-std::string slot_path(int slot) { return "checkpoint/" + std::to_string(slot); }
-
-}  // namespace
-
-Bytes encode_checkpoint(const CheckpointHeader& header, const protocol::Uuid& store, const ShardState& state) {
-  SlicesOfFiles files;
-  for (const LogPosition file : state.files()) files.try_emplace(file);
-  std::vector<Encoding> partitions;
-  partitions.reserve(state.partitions().size());
-  std::vector<std::uint32_t> compact;
-  std::size_t size = 0;
-  for (const auto& [id, partition] : state.partitions()) {
-    if (partition.identity->queue_format.load() == QueueFormat::kCompact)
-      compact.push_back(static_cast<std::uint32_t>(partitions.size()));
-    const PartitionSlices& slices = partition.slices;
-    add_unsealed(slices, static_cast<std::uint32_t>(partitions.size()), state, files);
-    const LogPosition first_file = slices.empty() ? LogPosition{INT64_MAX} : slices.all().front().file;
-    const Encoding& one = partitions.emplace_back(
-        Encoding{state.record(partition), &partition.queue, encoded_runs(partition.queue), first_file});
-    size += encoded_size(one.record) + 8 + 4 + one.runs * kRunBytes + 8;
-  }
-  size += kHeaderBytes + 4 + encoded_size(files) + 4 * state.sealed().size() + size_of_removals(state);
-  size += size_of_compact(compact);
-  Bytes slot(size);
-  Writer payload(MutableBytes(slot).subspan(kHeaderBytes));
-  payload.u32(static_cast<std::uint32_t>(partitions.size()));
-  for (const Encoding& one : partitions) {
-    encode(one.record, payload);
-    encode_queue(*one.queue, one.runs, payload);
-    payload.i64(one.first_file.value);
-  }
-  encode_files(files, state, payload);
-  encode_removals(state, payload);
-  encode_compact(compact, payload);
-  protocol::check(payload.position() == size - kHeaderBytes, "the size was computed before");
-
-  Writer out(slot);
+Bytes encode_slot_header(const CheckpointHeader& header, const protocol::Uuid& store, std::uint64_t payload_bytes,
+                         std::uint32_t payload_crc) {
+  Bytes bytes(kHeaderBytes);
+  Writer out(bytes);
   out.u32(kMagic);
   out.u32(0);
   out.u32(kStateFileVersion);
-  out.u32(protocol::crc32c(ByteView(slot).subspan(kHeaderBytes)));
+  out.u32(payload_crc);
   out.u64(header.sequence);
   out.i64(header.position.value);
   out.i64(header.append_time);
   out.u32(header.incarnation);
   out.u32(0);
-  out.u64(size - kHeaderBytes);
+  out.u64(payload_bytes);
   out.u32(store_crc(store));
-  Writer(MutableBytes(slot).subspan(4)).u32(header_crc(slot));
+  out.u32(0);
+  Writer(MutableBytes(bytes).subspan(4)).u32(header_crc(bytes));
+  return bytes;
+}
+
+std::string slot_path(int slot) { return "checkpoint/" + std::to_string(slot); }
+
+}  // namespace
+
+Bytes encode_checkpoint(const CheckpointHeader& header, const protocol::Uuid& store, const ShardState& state) {
+  return assemble_checkpoint(header, store, CheckpointEncoder(state).next_piece(SIZE_MAX));
+}
+
+Bytes assemble_checkpoint(const CheckpointHeader& header, const protocol::Uuid& store, ByteView payload) {
+  Bytes slot = encode_slot_header(header, store, payload.size(), protocol::crc32c(payload));
+  slot.insert(slot.end(), payload.begin(), payload.end());
   return slot;
 }
 
@@ -439,6 +316,34 @@ Result<void> store_checkpoint(FileSystem& files, int slot, ByteView bytes) {
   // The slot may be valid, but holes do not spare the position of a checkpoint that has failed.
   if (is_disk_full(completed)) TRY_DO(files.remove_file(slot_path(slot)));
   return completed;
+}
+
+Result<void> PartialCheckpoint::append(ByteView piece) {
+  if (file_ == nullptr) {
+    const Result<void> renamed = files_.rename(slot_path(slot_), kPartialCheckpointPath);
+    if (renamed.has_error() && !is_missing(renamed.error())) return renamed;
+    TRY(file_, files_.open(kPartialCheckpointPath, {.mode = OpenMode::kCreate}));
+  }
+  TRY_DO(file_->write(kHeaderBytes + payload_bytes_, piece));
+  payload_bytes_ += piece.size();
+  payload_crc_ = protocol::crc32c(piece, payload_crc_);
+  return protocol::ok();
+}
+
+Result<void> PartialCheckpoint::complete(const CheckpointHeader& header, const protocol::Uuid& store) {
+  TRY_DO(file_->write(0, encode_slot_header(header, store, payload_bytes_, payload_crc_)));
+  TRY_DO(file_->truncate(kHeaderBytes + payload_bytes_));
+  TRY_DO(file_->sync());
+  file_.reset();
+  TRY_DO(files_.rename(kPartialCheckpointPath, slot_path(slot_)));
+  return files_.sync_directory("checkpoint");
+}
+
+// As in store_checkpoint(), a slot must not stay valid after a failure.
+Result<void> PartialCheckpoint::discard() {
+  file_.reset();
+  TRY_DO(remove_tree(files_, slot_path(slot_)));
+  return remove_tree(files_, std::string(kPartialCheckpointPath));
 }
 
 Result<void> remove_checkpoints(FileSystem& files) {

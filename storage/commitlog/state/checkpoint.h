@@ -1,7 +1,9 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
+#include <string_view>
 
 #include "protocol/base/bytes.h"
 #include "protocol/base/result.h"
@@ -25,6 +27,9 @@ struct CheckpointHeader {
 
 /// The whole of a slot: the state as it is, `header` saying up to where. Lane.
 protocol::Bytes encode_checkpoint(const CheckpointHeader& header, const protocol::Uuid& store, const ShardState& state);
+/// The same from a whole payload of CheckpointEncoder.
+protocol::Bytes assemble_checkpoint(const CheckpointHeader& header, const protocol::Uuid& store,
+                                    protocol::ByteView payload);
 
 /// What is wrong with a slot, looked for in this order.
 enum class CheckpointFault {
@@ -59,6 +64,31 @@ std::optional<ReadCheckpoint> look_at_checkpoint_slot(FileSystem& files, int slo
 protocol::Bytes load_checkpoint_slot(FileSystem& files, int slot);
 /// Writes the slot and syncs it. no_space_on_device: the other slot still counts.
 Result<void> store_checkpoint(FileSystem& files, int slot, protocol::ByteView bytes);
+
+/// A start deletes this file.
+inline constexpr std::string_view kPartialCheckpointPath = "checkpoint/partial";
+
+/// Writes a slot piece by piece. The file has another name meanwhile, so that a crash leaves no damaged slot, but keeps
+/// its blocks, so that a full disk still has space for it. One thread at a time.
+class PartialCheckpoint {
+ public:
+  /// The file system must outlive this object.
+  PartialCheckpoint(FileSystem& files, int slot) : files_(files), slot_(slot) {}
+
+  Result<void> append(protocol::ByteView piece);
+  /// After the last piece. The slot is durable when this returns.
+  Result<void> complete(const CheckpointHeader& header, const protocol::Uuid& store);
+  /// After an error. Leaves the slot missing.
+  Result<void> discard();
+
+ private:
+  FileSystem& files_;
+  const int slot_;
+  std::unique_ptr<File> file_;
+  std::uint64_t payload_bytes_ = 0;
+  std::uint32_t payload_crc_ = 0;
+};
+
 /// Both slots, durably.
 Result<void> remove_checkpoints(FileSystem& files);
 

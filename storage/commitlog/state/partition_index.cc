@@ -8,6 +8,7 @@ namespace braid::storage {
 
 void PartitionIndex::add(ShardPartition& partition) {
   protocol::check(partitions_.insert(&partition).second, "a partition is there once");
+  by_id_.emplace(partition.id.value, &partition);
   ++topics_[partition.identity->topic];
 }
 
@@ -15,6 +16,7 @@ void PartitionIndex::remove(const ShardPartition& partition) {
   const auto found = partitions_.find(Key(&partition));
   protocol::check(found != partitions_.end(), "what is removed is there");
   partitions_.erase(found);
+  by_id_.erase(partition.id.value);
   const auto topic = topics_.find(partition.identity->topic);
   if (--topic->second == 0) topics_.erase(topic);
 }

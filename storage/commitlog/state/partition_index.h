@@ -10,8 +10,8 @@
 
 namespace braid::storage {
 
-/// Finds a shard's partitions by topic and queue, and knows which topics have any. It points to partitions, which are
-/// not moved while they are in it, and copies nothing of them: 10 to 20 bytes a partition. One thread.
+/// Finds a shard's partitions by id or by topic and queue, and knows which topics have any. It points to partitions,
+/// which are not moved while they are in it, and copies nothing of them: 30 to 60 bytes a partition. One thread.
 class PartitionIndex {
  public:
   /// None with its topic and queue is in it.
@@ -19,6 +19,10 @@ class PartitionIndex {
   void remove(const ShardPartition& partition);
   /// Null when there is none.
   ShardPartition* find(const TopicId& topic, QueueId queue) const;
+  ShardPartition* find(PartitionId id) const {
+    const auto found = by_id_.find(id.value);
+    return found == by_id_.end() ? nullptr : found->second;
+  }
   bool has(const TopicId& topic) const { return topics_.contains(topic); }
 
  private:
@@ -46,6 +50,7 @@ class PartitionIndex {
   };
 
   boost::unordered_flat_set<ShardPartition*, Hash, Same> partitions_;
+  boost::unordered_flat_map<std::uint32_t, ShardPartition*> by_id_;
   boost::unordered_flat_map<TopicId, std::uint32_t, HashTopic> topics_;  // how many partitions each has
 };
 

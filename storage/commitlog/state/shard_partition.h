@@ -7,6 +7,7 @@
 
 #include "protocol/base/bytes.h"
 #include "storage/commitlog/state/partition_slices.h"
+#include "storage/commitlog/state/read_hints.h"
 #include "storage/consumequeue/consume_queue.h"
 #include "storage/consumequeue/queue_name.h"
 #include "storage/offsets/epoch_history.h"
@@ -32,6 +33,7 @@ struct PartitionIdentity {
   std::string name;
   std::atomic<std::uint64_t> generation{0};
   std::atomic<std::int64_t> start{0};  // as the lane decided it: what is below may be gone
+  mutable ReadHints read_hints;
 
   QueueName queue_name() const { return queue_name(queue_format.load()); }
   QueueName queue_name(QueueFormat format) const { return {topic, name, queue, format}; }
@@ -43,6 +45,7 @@ struct ShardPartition {
   std::shared_ptr<PartitionIdentity> identity;
   PartitionId id;
   std::uint32_t indexing = 0;
+  std::uint32_t listed_in = 0;  // the number of the latest snapshot that names it
   StartOffset start;
   EpochHistory epochs;
   ConsumeQueue queue;

@@ -78,15 +78,9 @@ std::optional<PartitionId> ShardState::find(const TopicId& topic, QueueId queue)
   return found == nullptr ? std::nullopt : std::optional(found->id);
 }
 
-ShardPartition* ShardState::partition(PartitionId id) {
-  const auto found = partitions_.find(id);
-  return found == partitions_.end() ? nullptr : &found->second;
-}
+ShardPartition* ShardState::partition(PartitionId id) { return index_.find(id); }
 
-const ShardPartition* ShardState::partition(PartitionId id) const {
-  const auto found = partitions_.find(id);
-  return found == partitions_.end() ? nullptr : &found->second;
-}
+const ShardPartition* ShardState::partition(PartitionId id) const { return index_.find(id); }
 
 PartitionRecordView ShardState::record(const ShardPartition& partition) const {
   return {.topic = partition.identity->topic,
@@ -116,7 +110,10 @@ ShardPartition& ShardState::create(const TopicId& topic, QueueId queue, Offset s
 }
 
 ShardPartition& ShardState::spoken_of(const EntryHeader& header) {
-  if (ShardPartition* const known = index_.find(header.topic, header.queue)) return *known;
+  if (ShardPartition* const known = index_.find(header.topic, header.queue)) {
+    announce_change(*known);
+    return *known;
+  }
   ShardPartition& made = create(header.topic, header.queue, header.base);
   made.identity->provisional = true;
   return made;
@@ -182,6 +179,7 @@ void ShardState::free_file(LogPosition file) {
   living_.erase(file);
   drops_.erase(drops_.lower_bound({file, TopicId{}}), drops_.lower_bound({LogPosition{file.value + 1}, TopicId{}}));
   for (auto& [id, partition] : partitions_) {
+    announce_change(partition);
     const std::optional<Slice> slice = partition.slices.remove_file(file);
     if (slice && slice->last >= partition.start.decided()) partition.living.add(*slice, -1);
   }
@@ -211,6 +209,7 @@ void ShardState::note_drop(const ShardPartition& of, Offset from, LogPosition en
 
 void ShardState::erase(PartitionId id, LogPosition entry_end) {
   const auto found = partitions_.find(id);
+  announce_change(found->second);
   PartitionIdentity& identity = *found->second.identity;
   identity.generation.fetch_add(1);
   count_slices(found->second, found->second.start.decided(), kBeyondAllSlices, -1);
@@ -284,9 +283,12 @@ void ShardState::truncate(ShardPartition& of, Offset end) {
 
 void ShardState::apply_incarnation(const EntryHeader& header) {
   const bool after_cut = header.epoch.value == 1;
-  for (auto& [id, partition] : partitions_)
-    if (after_cut && partition.epochs.last().value >= 0 && partition.epochs.last().value < INT32_MAX)
+  if (!after_cut) return;
+  for (auto& [id, partition] : partitions_) {
+    announce_change(partition);
+    if (partition.epochs.last().value >= 0 && partition.epochs.last().value < INT32_MAX)
       partition.epochs.begin(LeaderEpoch{partition.epochs.last().value + 1}, partition.queue.end());
+  }
 }
 
 /// Each piece says what is so where it stands; only all of them together say what is no more.
@@ -296,19 +298,23 @@ void ShardState::apply_snapshot(const EntryHeader& header, ByteView payload) {
   const std::int64_t number = header.base.value;
   if (piece)
     for (const PartitionRecord& record : piece->partitions) apply_record(record);
-  if (number == 0) listing_ = Listing{.first_piece = header.position};
+  if (number == 0) {
+    listing_ = Listing{.first_piece = header.position};
+    ++listing_count_;
+  }
   const bool goes_on =
       piece && listing_ && number == listing_->pieces && (number == 0 || piece->first_piece == listing_->first_piece);
   if (!goes_on) return listing_.reset();
   ++listing_->pieces;
-  for (const PartitionRecord& record : piece->partitions) listing_->partitions.emplace(record.topic, record.queue);
+  for (const PartitionRecord& record : piece->partitions)
+    index_.find(record.topic, record.queue)->listed_in = listing_count_;
   if (last) complete_snapshot(piece->files);
 }
 
 void ShardState::complete_snapshot(const std::vector<LogPosition>& files) {
   std::vector<PartitionId> dead;
   for (const auto& [id, partition] : partitions_)
-    if (!listing_->partitions.contains({partition.identity->topic, partition.identity->queue})) dead.push_back(id);
+    if (partition.listed_in != listing_count_) dead.push_back(id);
   for (const PartitionId id : dead) erase(id, LogPosition{0});
   kept_ = {files.begin(), files.end()};
   snapshot_position_ = listing_->first_piece;

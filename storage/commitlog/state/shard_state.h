@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <list>
 #include <map>
 #include <optional>
@@ -76,6 +77,9 @@ class ShardState {
   std::uint32_t incarnation() const { return incarnation_; }
   std::int64_t append_time() const { return append_time_; }
 
+  /// If set, it is called before an entry changes or removes a partition.
+  std::function<void(const ShardPartition&)> before_change;
+
   /// From a checkpoint.
   void restore(std::uint32_t incarnation, std::int64_t append_time);
   ShardPartition& restore(const PartitionRecord& record, ConsumeQueue queue);
@@ -87,6 +91,9 @@ class ShardState {
   ShardPartition& create(const TopicId& topic, QueueId queue, Offset start);
   /// The one that an entry speaks of; made provisionally when nothing was heard of it.
   ShardPartition& spoken_of(const EntryHeader& header);
+  void announce_change(const ShardPartition& partition) const {
+    if (before_change) before_change(partition);
+  }
   void apply_batch(const EntryHeader& header, std::span<const std::int64_t> tags);
   void apply_created(const EntryHeader& header, ByteView payload);
   void apply_removed(const EntryHeader& header);
@@ -125,9 +132,9 @@ class ShardState {
   struct Listing {
     LogPosition first_piece;
     std::int64_t pieces = 0;
-    std::set<std::pair<TopicId, QueueId>> partitions = {};
   };
   std::optional<Listing> listing_;
+  std::uint32_t listing_count_ = 0;  // see ShardPartition::listed_in
 };
 
 }  // namespace braid::storage

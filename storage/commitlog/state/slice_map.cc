@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "protocol/base/crc32c.h"
+#include "storage/commitlog/state/checkpoint.h"
 #include "storage/commitlog/state/slice_digest.h"
 #include "storage/errors.h"
 #include "storage/limits.h"
@@ -90,6 +91,7 @@ Result<void> remove_orphaned_slice_maps(FileSystem& files, const ShardState& sta
   for (const DirectoryEntry& entry : entries) {
     if (const auto group = slice_digest_group(entry.name); group && !state.digests().contains(*group))
       TRY_DO(files.remove_file(slice_digest_path(*group)));
+    if ("checkpoint/" + entry.name == kPartialCheckpointPath) TRY_DO(files.remove_file(kPartialCheckpointPath));
     if (!entry.name.starts_with(kSliceMapPrefix)) continue;
     const auto file = log_file_position(std::string_view(entry.name).substr(kSliceMapPrefix.size()));
     if (file && !state.files().contains(*file) && is_log_file_deleted(files, *file))

@@ -33,7 +33,8 @@ protocol::Bytes encode_slice_map(const ShardState& state, LogPosition file);
 Result<void> store_slice_map(FileSystem& files, LogPosition file, ByteView bytes);
 /// Fails if the map is unreadable or has another CRC. A map that was deleted together with its log file is empty.
 Result<std::vector<MappedSlice>> load_slice_map(FileSystem& files, LogPosition file, std::uint32_t crc);
-/// Deletes the maps that a crash left behind after their log files were deleted, and the digests that are not in use.
+/// Deletes the maps that a crash left behind after their log files were deleted, the digests that are not in use, and
+/// an unfinished checkpoint.
 Result<void> remove_orphaned_slice_maps(FileSystem& files, const ShardState& state);
 
 }  // namespace braid::storage
