@@ -52,7 +52,7 @@ SubscribedTopics consumed_topics_of(const GroupMachine& machine, const std::stri
       if (streams->is_subscribed(topic)) topics.emplace(topic);
   }
   if (const DurableGroups::DurableGroup* const durable = machine.durable().find(group)) {
-    for (const auto& entry : durable->offsets) topics.insert(entry.first);
+    for (const auto& entry : durable->offsets) topics.insert(topics.end(), entry.first);
   }
   return topics;
 }

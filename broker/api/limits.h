@@ -14,4 +14,8 @@ inline constexpr std::size_t kAdminResponseMemoryBytesMax = std::size_t{256} << 
 /// Resources in one DescribeConfigs request. This bounds the time for which it occupies an event loop.
 inline constexpr std::size_t kDescribedResourcesMax = 250'000;
 
+/// An event loop describes this many partitions in about a millisecond. A worker encodes larger Metadata and
+/// OffsetFetch responses.
+inline constexpr std::size_t kPartitionsDescribedOnLoopMax = 5000;
+
 }  // namespace braid::broker

@@ -7,14 +7,18 @@ import contextlib
 import json
 import os
 import pathlib
+import struct
 import tempfile
 import time
 import unittest
 
 from harness import http_pages
+from harness.admin_calls import request, string
 from harness.broker import COVERAGE, SANITIZED, Broker, eventually
-from harness.partition_sweeps import WriteProbe, all_metadata, create_all, delete_all, end_offsets, leaders, produce_to_all
+from harness.group_calls import GroupClient
+from harness.partition_sweeps import WriteProbe, all_metadata, commit_all, create_all, delete_all, end_offsets, leaders, produce_to_all
 from harness.records_on_the_wire import record_batch
+from harness.schema_client import response_of
 from harness.wire import Client
 
 FULL = bool(os.environ.get("BRAID_FULL"))
@@ -86,6 +90,19 @@ class ManyPartitions(unittest.TestCase):
             listed = json.loads(http_pages.get(self.broker, "/api/v1/topics?filter=topic-")[1])["items"]
         self.assertEqual({each["offsets"] / each["partitions"] for each in listed}, {PRODUCERS})
 
+    def check_offsets_and_sizes(self, topics):
+        with GroupClient(self.broker.port) as client:
+            client.find_coordinator("g")
+            eventually(lambda: set(commit_all(client, "g", topics, 3).values()) == {0}, "the coordinator to take the offsets")
+        with self.beside_writes("OffsetFetch", 1):
+            response = self.client.round_trip(request(9, 2, string("g") + struct.pack(">i", -1)))
+        self.assertEqual(response.count(struct.pack(">qhh", 3, 0, 0)), PARTITIONS)
+        with self.beside_writes("DescribeLogDirs", 1):
+            response = self.client.round_trip(request(35, 1, struct.pack(">i", -1)))
+        directory, = response_of("describe_log_dirs", 1, response)["results"]
+        sizes = [each["partition_size"] for topic in directory["topics"] if topic["name"] in topics for each in topic["partitions"]]
+        self.assertEqual((len(sizes), len(set(sizes))), (PARTITIONS, 1))
+
     def check_idle(self):
         before = self.broker.cpu_seconds()
         time.sleep(IDLE_SECONDS)
@@ -109,6 +126,7 @@ class ManyPartitions(unittest.TestCase):
             for producer in range(PRODUCERS):
                 self.write(topics, producer, producer)
         self.check_listings(topics)
+        self.check_offsets_and_sizes(topics)
         if FULL:
             self.check_idle()
         self.check_memory(memory_bytes_max)

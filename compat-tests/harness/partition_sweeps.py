@@ -47,8 +47,8 @@ def _sweep(client: Client, partitions: Partitions, head: tuple[int, int, bytes],
             end = position + 2 + struct.unpack_from(">h", response, position)[0]
             name, position = response[position + 2:end].decode(), end + 4
             for _ in portion[name]:
-                index, error, offset = result.unpack_from(response, position)
-                results[name, index] = error, offset
+                index, error, *offset = result.unpack_from(response, position)
+                results[name, index] = error, offset[0] if offset else -1
                 position += result.size
     return results
 
@@ -61,6 +61,12 @@ def produce_to_all(client: Client, partitions: Partitions, batch: bytes) -> Resu
 
 def end_offsets(client: Client, partitions: Partitions) -> Results:
     return _sweep(client, partitions, (2, 1, struct.pack(">i", -1)), struct.pack(">q", -1), struct.Struct(">ih8xq"))
+
+
+def commit_all(client: Client, group: str, partitions: Partitions, offset: int) -> dict[tuple[str, int], int]:
+    """Commits without membership, and returns the error codes."""
+    head = 8, 2, string(group) + struct.pack(">ihq", -1, 0, -1)
+    return {key: error for key, (error, _) in _sweep(client, partitions, head, struct.pack(">qh", offset, 0), struct.Struct(">ih")).items()}
 
 
 def all_metadata(client: Client) -> bytes:

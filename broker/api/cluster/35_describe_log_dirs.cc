@@ -23,6 +23,7 @@
 #include "broker/partition/hosted_replica.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/store_set.h"
+#include "broker/runtime/pacer.h"
 #include "broker/runtime/volume_space.h"
 #include "protocol/messages/35_describe_log_dirs.h"
 
@@ -85,16 +86,20 @@ class Listing {
   std::map<const HostedStore*, Directory> directories_;
 };
 
-void list_requested(const MetadataImage& image, const DescribeLogDirsRequest& request, protocol::Arena& arena,
-                    Listing& listing) {
+boost::asio::awaitable<void> list_requested(const MetadataImage& image, const DescribeLogDirsRequest& request,
+                                            protocol::Arena& arena, Listing& listing) {
+  Pacer pacer;
   if (!request.topics) {
-    for (const auto& topic : image.by_name)
+    for (const auto& topic : image.by_name) {
       for (std::int32_t index = 0; index < topic->partition_count; ++index) listing.add(*topic, index);
-    return;
+      if (pacer.due(static_cast<std::size_t>(topic->partition_count))) co_await pacer.yield();
+    }
+    co_return;
   }
   for (const auto& asked : *request.topics) {
     if (const TopicImage* const topic = image.find(asked.topic))
       for (const std::int32_t index : distinct(arena, asked.partitions)) listing.add(*topic, index);
+    if (pacer.due(asked.partitions.size())) co_await pacer.yield();
   }
 }
 
@@ -129,7 +134,7 @@ boost::asio::awaitable<void> describe(Node& node, std::unique_ptr<KeptRequest<De
   const Spaces spaces = co_await measure_volumes(node);
   const auto image = node.metadata.image();
   Listing listing(node);
-  list_requested(*image, request->message, request->arena, listing);
+  co_await list_requested(*image, request->message, request->arena, listing);
   std::vector<DescribeLogDirsResponse::DescribeLogDirsResult> results;
   for (const LogDirectory& directory : node.stores.directories()) {
     auto& result = results.emplace_back();

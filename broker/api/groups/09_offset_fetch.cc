@@ -17,6 +17,8 @@
 
 #include "broker/api/groups/group_request.h"
 #include "broker/api/later.h"
+#include "broker/api/limits.h"
+#include "broker/runtime/workers.h"
 #include "protocol/messages/09_offset_fetch.h"
 
 namespace braid::broker {
@@ -192,6 +194,13 @@ void tell_as_one(const ToldGroup& group, OffsetFetchResponse& response, protocol
   response.error_code = group.error_code;
 }
 
+std::size_t partition_count_of(std::span<const ToldGroup> groups) {
+  std::size_t count = 0;
+  for (const ToldGroup& group : groups)
+    for (const ToldTopic& topic : group.topics) count += topic.partitions.size();
+  return count;
+}
+
 boost::asio::awaitable<void> fetch(Node& node, std::unique_ptr<KeptRequest<OffsetFetchRequest>> request) {
   const std::int16_t version = request->head.version;
   const std::vector<AskedGroup> asked = groups_of(request->message, version);
@@ -221,13 +230,17 @@ boost::asio::awaitable<void> fetch(Node& node, std::unique_ptr<KeptRequest<Offse
     const bool at_partitions = version < kTopLevelErrorFrom && asked[i].topics;
     told[i].topics = at_partitions ? offsets.failed(*asked[i].topics, error) : std::span<const ToldTopic>();
   }
-  OffsetFetchResponse response;
-  if (version < kGroupsFrom) {
-    tell_as_one(told.front(), response, request->arena);
-  } else {
-    response.groups = told;
-  }
-  request->reply(response);
+  const auto respond = [&] {
+    OffsetFetchResponse response;
+    if (version < kGroupsFrom) {
+      tell_as_one(told.front(), response, request->arena);
+    } else {
+      response.groups = told;
+    }
+    request->reply(response);
+  };
+  if (partition_count_of(told) <= kPartitionsDescribedOnLoopMax) co_return respond();
+  co_await node.workers.finish(node.lane.loop(), respond);
 }
 
 }  // namespace offset_fetch_api

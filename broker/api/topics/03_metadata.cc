@@ -48,8 +48,6 @@ using protocol::MetadataResponse;
 constexpr std::int16_t kNullMeansAllFrom = 1;
 constexpr std::int16_t kListenerErrorsFrom = 6;
 constexpr std::int16_t kIdsFrom = 12;
-/// An event loop describes this many partitions in about a millisecond. A worker builds larger responses.
-constexpr std::size_t kPartitionsDescribedOnLoopMax = 5000;
 
 struct Question {
   const MetadataRequest& request;
