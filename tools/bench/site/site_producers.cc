@@ -56,7 +56,8 @@ class SiteProducers::Sender final : public Dialogue {
       Batch& batch = partition.in_flight.back();
       if (batch.bytes.empty()) group_.encode_batch(partition, batch);
       bytes += batch.bytes.size();
-      if (sent.empty() || group_.partitions_[*sent.rbegin()].topic != partition.topic) ++group_.topic_runs_;
+      const bool begins_run = sent.empty() || group_.partitions_[*sent.rbegin()].topic != partition.topic;
+      if (begins_run && group_.is_writing_backlog()) ++group_.backlog_runs_;
       batches.push_back({partition.index, ByteView(batch.bytes), group_.topics_[partition.topic].name});
       sent.insert(*each);
       each = partition.unsent.empty() ? ready_.erase(each) : std::next(each);
@@ -187,7 +188,7 @@ Outcome<> SiteProducers::connect(Load& load, const Deadline& deadline) {
     for (const Leader& leader : topics_[topic].leaders) {
       for (const std::int32_t index : leader.partitions) {
         const std::size_t number = first_partitions_[topic] + static_cast<std::size_t>(index);
-        Sender*& sender = by_route[{leader.address.text(), partitions_[number].producer}];
+        Sender*& sender = by_route[{leader.address.text(), connection_of(number)}];
         if (sender == nullptr) {
           sender = senders_.emplace_back(std::make_unique<Sender>(*this)).get();
           addresses.push_back(leader.address);
@@ -207,6 +208,13 @@ std::size_t SiteProducers::backlog_records_per_request() const {
   if (options_.has_large_backlog_batches) return kLargeRequestRecords;
   // A steady request has the record that began the linger, and those that became due during it.
   return 1 + static_cast<std::size_t>(rate_ * kSiteLingerSeconds) / senders_.size();
+}
+
+std::size_t SiteProducers::connection_of(std::size_t partition) const {
+  // The backlog's requests arrive in bursts from one connection. If that had only a producer's few topics, their
+  // batches would lie close together in a shared log, and read several times faster than steady traffic does.
+  if (is_writing_backlog() && !options_.has_large_backlog_batches) return partition % identities_.size();
+  return partitions_[partition].producer;
 }
 
 std::size_t SiteProducers::partition_of(std::uint64_t number) {
@@ -299,7 +307,7 @@ void SiteProducers::report(SiteResult& result) const {
   result.offered_per_second = rate_;
   result.requests = requests_;
   result.batches = batches_;
-  result.topic_runs = topic_runs_;
+  result.backlog_runs = backlog_runs_;
   result.topics = topics_.size();
   result.bytes = bytes_;
   result.reconnects += reconnects_;

@@ -94,6 +94,7 @@ class SiteProducers {
     return is_writing_backlog() ? oldest_ + acknowledged_.size() == backlog_records_ : stopping_.load();
   }
   std::size_t backlog_records_per_request() const;
+  std::size_t connection_of(std::size_t partition) const;
   std::size_t partition_of(std::uint64_t number);
   void schedule_arrivals();
   void encode_batch(Partition& partition, Batch& batch);
@@ -123,7 +124,7 @@ class SiteProducers {
   std::vector<Latencies> timeline_;
   std::uint64_t requests_ = 0;
   std::uint64_t batches_ = 0;
-  std::uint64_t topic_runs_ = 0;
+  std::uint64_t backlog_runs_ = 0;
   std::uint64_t reconnects_ = 0;
 
   std::atomic<bool> stopping_{false};

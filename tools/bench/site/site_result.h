@@ -39,11 +39,11 @@ struct SiteResult {
   std::vector<Latencies> timeline = {};  // by the second in which a record was due
   std::uint64_t requests = 0;
   std::uint64_t batches = 0;
-  std::uint64_t topic_runs = 0;  // the batches of one topic in one request count as one
   std::uint64_t bytes = 0;
   std::uint64_t reconnects = 0;
   std::size_t topics = 0;
   std::uint64_t backlog_bytes = 0;                        // of its batches
+  std::uint64_t backlog_runs = 0;                         // the batches of one topic in one request count as one
   double backlog_seconds = 0;                             // that writing it took
   std::optional<std::uint64_t> anonymous_bytes_max = {};  // of the broker's process
   std::optional<double> write_amplification = {};
