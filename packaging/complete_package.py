@@ -2,8 +2,9 @@
 
 usage: complete_package.py DEB|TGZ STAGING_DIRECTORY GLIBC_FALLBACKS
 
-In both packages, the instructions for a checkout are replaced, and links from the manual to the source tree become plain text. The tarball
-also gets every shared library that the program loads, except glibc, with their licences, and the library GLIBC_FALLBACKS, which lets them run on glibc 2.34.
+In both packages, the instructions for a checkout are replaced, and links from the manual to the source tree become plain text. Both get
+the manual as a website too. The tarball also gets every shared library that the program loads, except glibc, with their licences,
+and the library GLIBC_FALLBACKS, which lets them run on glibc 2.34.
 """
 
 import os
@@ -17,6 +18,7 @@ import glibc_versions
 
 LIBRARIES = "lib/braid"  # broker/runtime/bundled_openssl.cc looks for the providers below it
 MANUAL = "share/doc/braid"
+BUILD_SITE = pathlib.Path(__file__).resolve().parents[1] / "tools/dev/website/build_site.py"
 LINK = re.compile(r"(?<!!)\[([^][]*)\]\(([^)#:\s]+)(?:#[^)]*)?\)")
 CHECKOUT_INSTRUCTIONS = re.compile(r"<!-- In a checkout: begin -->.*?<!-- In a checkout: end -->", re.DOTALL)
 PACKAGE_INSTRUCTIONS = """```sh
@@ -132,6 +134,7 @@ def main(generator: str, staging: str, fallbacks: str) -> None:
     for page in manual.rglob("*.md"):
         replace_checkout_instructions(page)
         unlink_source_files(manual, page)
+    output(sys.executable, "-B", BUILD_SITE, "--root", manual, "--out", manual / "html")
     if generator == "TGZ":
         bundle_libraries(manual.parents[2], pathlib.Path(fallbacks))
 

@@ -6,7 +6,6 @@ import os
 import pathlib
 import random
 import shutil
-import subprocess
 import sys
 import tempfile
 import time
@@ -23,25 +22,17 @@ from harness.transaction_calls import GROUP, Session
 
 NOT_RUN = 77
 try:
-    from selenium import webdriver
     from selenium.common.exceptions import StaleElementReferenceException
-    from selenium.webdriver.chrome.service import Service
     from selenium.webdriver.common.by import By
     from selenium.webdriver.support.wait import WebDriverWait
+
+    from harness import chromium
 except ImportError:
     print("not run: python3-selenium is missing")
     sys.exit(NOT_RUN)
 
-FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update",
-         "--disable-sync", "--disable-dev-shm-usage", "--no-proxy-server", "--hide-scrollbars",
-         "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"]
 MARKUP = '<b id="parsed">"bold" & more?#</b>'
 SHOP = {"orders": 3, "payments": 2, "clicks": 2, "shipments": 1}
-
-
-def can_use_sandbox():
-    """Chromium's sandbox refuses root, and needs user namespaces, which a chroot or a container may lack."""
-    return os.geteuid() != 0 and subprocess.run(["unshare", "--user", "true"], capture_output=True, check=False).returncode == 0
 
 
 def fill_shop(broker):
@@ -69,11 +60,7 @@ def trade(broker, batches):
 class Pages(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        options = webdriver.ChromeOptions()
-        options.binary_location = shutil.which("chromium")
-        for flag in FLAGS + ([] if can_use_sandbox() else ["--no-sandbox"]):
-            options.add_argument(flag)
-        cls.browser = cls.enterClassContext(webdriver.Chrome(service=Service(shutil.which("chromedriver")), options=options))
+        cls.browser = cls.enterClassContext(chromium.start())
 
     def tearDown(self):
         self.browser.get("about:blank")

@@ -228,6 +228,14 @@ class Packages(unittest.TestCase):
             for page in ("README.md", "docs/guides/quick_start.md"):
                 self.assertEqual(re.findall(r"```sh\n(.*)", (manual / page).read_text())[0], "braid serve --dev", page)
 
+    def test_the_manuals_include_their_website(self):
+        for manual in (self.tarball / "share/doc/braid", self.root / "usr/share/doc/braid"):
+            site = manual / "html"
+            self.assertEqual(len(list(site.glob("docs/**/*.html"))), len(list(manual.glob("docs/**/*.md"))))
+            self.assertIn("braid serve --dev\n", (site / "index.html").read_text())
+            self.assertIn("docs/guides/quick_start.html", (site / "search_index.js").read_text())
+            self.assertEqual([path for path in (site, *site.rglob("*")) if path.is_symlink() or not path.stat().st_mode & 0o004], [])
+
     def test_the_version_names_the_release_and_the_format_version(self):
         release = output("dpkg-deb", "--field", self.deb, "Version").strip()
         documented, = re.findall(r"format version of the data directory, (\d+)", (ROOT / "docs/internals/formats/commit_log.md").read_text())

@@ -16,7 +16,7 @@ from tidy.source_tree import files
 PROGRAM = ("CMakeLists.txt", "CMakePresets.json", "cmake/", "protocol/", "storage/", "broker/", "tools/", "packaging/")
 TEST = re.compile(r"_(test|fuzz)\.\w+$")
 TEST_SUPPORT = re.compile(r"/(testing|mutants|fixtures)/|^docs/(internals/formats/|reference/topic_kinds)")  # with the pages that unit tests read
-READS_EVERYTHING = ("dev", "tools/dev/tidy", "compat-tests/installation", "tools/dev/runs")
+READS_EVERYTHING = ("dev", "tools/dev/tidy", "compat-tests/installation", "tools/dev/runs", "tools/dev/website")
 PYTHON_PATH = ("compat-tests", "tools/dev")
 JOB_COUNTS = ("BRAID_TEST_JOBS", "BRAID_BUILD_JOBS")  # no result depends on these variables
 RESULTS_FILE = "tools/dev/runs/results.tsv"  # a run writes it

@@ -19,7 +19,7 @@ NOT_RUN = 77
 # Newer clang-tidy versions than Debian's skip system headers, which saves two thirds of the time.
 PYTHON_TOOLS = {"clang-tidy": "23.1.7", "ruff": "0.17.8", "mypy": "2.5.0"}
 NODE_TOOLS = ["eslint@9.9.1", "@eslint/js@9.9.1", "globals@15.9.0", "typescript@5.9.3", "@types/node@20.19.43"]
-TYPED_IMPORTS = {"mypy": ["pytest==9.2.0"]}  # libraries whose types a tool reads
+TYPED_IMPORTS = {"mypy": ["pytest==9.2.0", "mkdocs==1.6.1", "markdown-it-py==3.0.0"]}  # libraries whose types a tool reads
 NODE_SOURCES = "packaging/"  # the other scripts run in a browser
 # The rest of compat-tests is test code.
 TOOLING = ("compat-tests/braid_compat/", "compat-tests/partial_failures/", "compat-tests/side_by_side/")
