@@ -3,7 +3,7 @@
 # Called at build time: cmake -DSOURCE=... -DVERSION=... -DOUT=... -P revision.cmake
 # Without these variables, it prints the revision of the working directory.
 set(sources CMakeLists.txt CMakePresets.json cmake protocol storage broker tools packaging
-  ":!*_test.*" ":!*_fuzz.cc" ":!*/testing/*" ":!storage/mutants" ":!*.md")
+  ":!*_test.*" ":!*_fuzz.cc" ":!*/testing/*" ":!storage/mutants" ":!*.md" ":!tools/dev/runs/*.tsv")
 execute_process(COMMAND git log -1 --format=%h --abbrev=12 -- ${sources} WORKING_DIRECTORY "${SOURCE}"
   OUTPUT_VARIABLE revision OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET RESULT_VARIABLE failed)
 if(failed OR NOT revision)

@@ -7,7 +7,7 @@ import subprocess
 from harness import broker
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-SOURCES = ("broker", "protocol", "storage", "tools")
+SOURCES = ("broker", "protocol", "storage", "tools", ":!tools/dev/runs/*.tsv")  # a run writes its results there
 
 
 def program_revision(digits: int = 12) -> str:

@@ -25,6 +25,8 @@ PROGRAMS_OF_SCRIPTS = {"crashes/kill_test.py": {"BRAID_STORE_LOAD": str(RELEASE 
                        "tiering/object_store_test.py": {"BRAID_UNIT_TESTS": str(RELEASE / "broker/broker_test")}}
 FUZZ_SECONDS = os.environ.get("BRAID_FUZZ_SECONDS", "600")
 SUITES = ("librdkafka", "librdkafka-848", "franz-go", "kafka-go", "node-rdkafka", "rust-rdkafka", "kafka-tools", "kafka-applications")
+OTHER_SUITES = ("partition layout suites", "cluster applications")
+LONG_SOAK = "two hours of faults"
 # Unit tests that start no thread, so ThreadSanitizer has nothing to find in them.
 SINGLE_THREADED = re.compile(r"(wire|records|messages|recode|replication|rebalance|cleaner|inspect)_test\."
                              r"|(store|storage_env)_test\.(\w+/)?(StoreContract|StoreCost|StoreCrash|StoreDamage|StoreDerivedFiles|PowerCutPropertyPart)\.")
@@ -42,10 +44,17 @@ class Part:
     title: str
     jobs: Callable[[], list[Job]]  # called after the preset is built
     preset: str = "release"
+    job: Job | None = None  # if it has only one, which is known before a build
 
 
 def single(job: Job) -> Part:
-    return Part(job.name, lambda: [job])
+    return Part(job.name, lambda: [job], job=job)
+
+
+def lasting(seconds: float, part: Part) -> Part:
+    """A part of one job, with the time that it is expected to take."""
+    assert part.job
+    return single(dataclasses.replace(part.job, expected_seconds=seconds))
 
 
 def with_new_seeds(part: Part) -> Part:
@@ -189,6 +198,8 @@ FULL = {
     "conformance of faulty brokers": registered_tests("braid compat fails each fault of a proxy, and passes harmless deviations", "side_by_side.faults."),
     "conformance of working brokers": registered_tests("braid compat passes Apache Kafka 3.9, 4.2 and 4.4, and Braid", "side_by_side.working_brokers."),
     "admin scale": script("admin requests for 100,000 topics", "frames/admin_scale_test.py"),
+    "many partitions": script("100,000 active partitions, and a million unwritten ones", "frames/many_partitions_test.py"),
+    "many replicas": script("a failover of 30,000 replicated partitions", "cluster/many_partitions_test.py"),
     "fsync order": script("no acknowledgement before its fsync", "crashes/sync_order_test.py"),
     "zero copy": script("zero-copy reads, with the limit on deleted bytes", "frames/zero_copy_test.py"),
     "read cost": script("cost of fetch, producer restore and topic deletion", "frames/read_cost_test.py"),
@@ -222,6 +233,8 @@ ROTATION = {
     "directory simulation": with_new_seeds(random_test("simulated data directories", "broker/directory_simulation_test", "*")),
     "schedule simulation": with_new_seeds(random_test("schedule topics under faults", "broker/broker_test", "ScheduleSimulation.*")),
     "soak": with_new_seeds(script("every feature at once, under faults for 30 minutes", "history/soak_test.py", BRAID_SOAK_FAULTS="1")),
+    LONG_SOAK: with_new_seeds(lasting(7500, script("every feature at once, under faults for two hours", "history/soak_test.py",
+                                                   BRAID_SOAK_FAULTS="1", BRAID_SOAK_SECONDS="7200"))),
     "replication simulation": simulated_clusters("simulated clusters", "run", 10_000),
     "tiering simulation": simulated_clusters("simulated clusters with a bucket", "run-tiered", 5000),
     "frames": with_new_seeds(script("a million bad frames", "frames/frames_test.py", BRAID_RANDOM_FRAMES="1000000")),

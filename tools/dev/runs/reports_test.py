@@ -8,6 +8,7 @@ import jobs
 import lint_jobs
 import outcomes
 import parts
+import release_plan
 import results_file
 import summaries
 from outcomes import Outcome
@@ -101,7 +102,8 @@ class ResultsFile(unittest.TestCase):
     def test_the_tracked_file_is_read_whole_and_each_row_has_a_part(self):
         text = results_file.PATH.read_text()
         self.assertEqual(results_file.with_row(text, Outcome("new", 1, seconds=1), "abc"), text + "new\tpassed\tabc\t1\n")
-        self.assertEqual(set(results_file.rows_of(text)) - {part.title for part in (parts.FULL | parts.ROTATION).values()}, set())
+        of_tests = {title for title in results_file.rows_of(text) if not title.startswith(release_plan.PUBLISHED)}
+        self.assertEqual(of_tests - {part.title for part in (parts.FULL | parts.ROTATION).values()}, set())
 
     def test_clang_tidy_starts_from_its_last_complete_pass_on_committed_code(self):
         for latest, expected in (("passed | new", "new"), ("failed | new", "old"), ("not run | new", "old"), ("passed | new+", "old")):
