@@ -149,14 +149,14 @@ class Release(unittest.TestCase):
 class ThisProject(unittest.TestCase):
     # The versions of other software, and results that keep the version with which they were measured.
     OTHER_FILES = re.compile(r"(go\.mod|go\.sum|package-lock\.json|runs/(releases|results)\.tsv|runs/release_test\.py)$")
-    HISTORY = re.compile(r"(?i)\b(as|before|from|of|since|to|under|until) <version>|(#|//|/\*) .*<version>|TANSU_VERSION")
+    HISTORY = re.compile(r"(?i)\b(as|before|from|of|since|to|under|until) THIS_VERSION|(#|//|/\*) .*THIS_VERSION|TANSU_VERSION")
 
     def statements_of(self, version, path, text):
         """The lines with the version, other than sentences about that release."""
         if path.endswith(".md"):
             text = "\n".join(re.findall(r"(?s)```.*?```|`[^`]*`", release_plan.FIGURE_BLOCK.sub("", text)))
-        marked = re.sub(rf"(?<![\d.]){re.escape(version)}(?!\.?\d)", "<version>", text)
-        return [f"{path}: {line}" for line in marked.splitlines() if "<version>" in line and not self.HISTORY.search(line)]
+        marked = re.sub(rf"(?<![\d.]){re.escape(version)}(?!\.?\d)", "THIS_VERSION", text)
+        return [f"{path}: {line}" for line in marked.splitlines() if "THIS_VERSION" in line and not self.HISTORY.search(line)]
 
     def test_no_place_keeps_the_old_version(self):
         version = version_places.current(ROOT)
