@@ -126,14 +126,15 @@ class Plan:
         return "" if f"Braid {self.version}" in text else f"it names neither a commit nor Braid {self.version}"
 
     def figures(self) -> Iterator[Step]:
-        """Each generated block of the manual names the command that measures it."""
-        objections: dict[str, list[str]] = {}
+        """Each generated block of the manual names the command that measures it. A block that names no commit summarises those that do."""
+        blocks: dict[str, list[tuple[str, str]]] = {}
         for path, page in self.pages.items():
             for command, text in FIGURE_BLOCK.findall(page):
-                objection = self.objection_to_block(text)
-                objections.setdefault(command if "publish" in command else f"{command} --publish", []).extend([f"{path}: {objection}"] if objection else [])
-        objections.pop("compat --publish", None)  # see suites()
-        for command, found in objections.items():
+                blocks.setdefault(command if "publish" in command else f"{command} --publish", []).append((path, text))
+        blocks.pop("compat --publish", None)  # see suites()
+        for command, places in blocks.items():
+            dated = [(path, text) for path, text in places if named_commits(text)] or places
+            found = [f"{path}: {objection}" for path, text in dated if (objection := self.objection_to_block(text))]
             words = command.split()
             if words[0] == "failures":  # it records each failure by itself, so only the old ones run
                 recorded = json.loads((ROOT / "compat-tests/partial_failures/braid.json").read_text())

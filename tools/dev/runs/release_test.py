@@ -64,6 +64,7 @@ class Release(unittest.TestCase):
                     "tools/dev/runs/parts.py": (ROOT / "tools/dev/runs/parts.py").read_text() + STAND_IN_PARTS.replace("PREVIOUS", self.old[:8]),
                     "tools/dev/runs/results.tsv": f"{results_file.HEADER}unit\tpassed\t{self.old}\t600\nfuzz\tpassed\t{self.old}+\t60\n",
                     "docs/results.md": block("bench publish tls", f"Measured at commit {self.old}"),
+                    "docs/summary.md": block("bench publish tls", "It is fast."),
                     "docs/brokers.md": block("conformance --publish", "Braid 1.0.0, Other 1.1.0"), "docs/soak.md": f"\nIt passed (commit {self.old})."})
         self.commit()
 
