@@ -114,7 +114,6 @@ TEST_F(PacedIo, ConcurrentColdReadsLoadExactlyTheirPages) {
   const auto uncached = [&] { return in_kib(find_uncached(*file, std::array{FileRange{0, 4 * kMib}})); };
   EXPECT_EQ(uncached(), Kib{});
   if (!evict_pages(*file, 0) || uncached().empty()) GTEST_SKIP() << "the temporary directory is in memory";
-  file->read_ahead(0, 4 * kMib);  // is dropped
   const auto read_half = [&](std::uint64_t at) {
     protocol::Bytes bytes(kMib / 2);
     EXPECT_EQ(file->read(at, bytes).value(), bytes.size());
@@ -130,6 +129,31 @@ TEST_F(PacedIo, ConcurrentColdReadsLoadExactlyTheirPages) {
   EXPECT_EQ(in_kib(plan_paced_load(*file, sweep)), (Kib{{3364, 4}, {3560, 4}}));
   for (std::uint64_t i = 20; i > 0; --i) sweep.insert(sweep.begin(), {3 * kMib + i * 1000, 1});
   EXPECT_EQ(in_kib(plan_paced_load(*file, sweep)), (Kib{{3072, 256}, {3328, 236}})) << "the thin end of a dense sweep";
+}
+
+TEST_F(PacedIo, ARegionIsLoadedWholeOnlyOnceSeveralSparseReadersHaveCome) {
+  const TemporaryDirectory directory;
+  const auto files = pace_file_system(*open_posix_file_system(directory.path()), scheduler_);
+  const auto file = *files->open("a", {.mode = OpenMode::kCreate});
+  constexpr std::uint64_t kMib = 1 << 20;
+  ASSERT_TRUE(file->write(0, protocol::Bytes(4 * kMib, std::byte{7})).has_value());
+  const auto cached_kib = [&] {
+    std::uint64_t bytes = kMib;
+    for (const FileRange& hole : find_uncached(*file, std::array{FileRange{kMib, kMib}})) bytes -= hole.bytes;
+    return bytes >> 10U;
+  };
+  if (!evict_pages(*file, 0) || cached_kib() > 0) GTEST_SKIP() << "the temporary directory is in memory";
+  const auto read_as_member = [&](std::uint64_t member) {
+    std::vector<FileRange> ranges;
+    for (std::uint64_t at = member * 16'384; at < 4 * kMib; at += kMib / 8) ranges.push_back({at, 1000});
+    load_paced(*file, ranges);
+  };
+  read_as_member(0);
+  EXPECT_EQ(cached_kib(), 32U);
+  read_as_member(1);
+  EXPECT_EQ(cached_kib(), 64U);
+  read_as_member(2);
+  EXPECT_EQ(cached_kib(), 1024U);
 }
 
 TEST_F(PacedIo, AJobLearnsOfASyncFailureThatAnotherJobReceived) {

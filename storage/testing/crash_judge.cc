@@ -102,6 +102,7 @@ void CrashJudge::open() {
     history_.recovered((*tried)->report().end, (*tried)->report().was_cut);
   CommitLogOptions options = small_store_options();
   options.queue_rebuild_step_bytes = 64 * 1024;
+  if (options_.checkpoints_in_pieces) options.checkpoint_piece_bytes = 1;
   if (options_.seed % 2 == 1)
     options.page_cache_bypass = {.window_bytes = 1024, .write_bytes_min = 1, .read_times = &slow_machine_times};
   auto opened = CommitLogStore::open(files_, options, {});

@@ -50,6 +50,7 @@ class CrashJudge {
     Lies lies = {};                    // mutations: the judge must notice
     bool acknowledge_early = false;
     bool changes_queue_formats = false;  // most queues are compact, and some are being converted
+    bool checkpoints_in_pieces = false;  // one partition at a time, with operations in between
   };
 
   explicit CrashJudge(Options options) : options_(options), random_(options.seed) {}

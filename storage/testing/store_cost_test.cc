@@ -142,6 +142,23 @@ TEST_P(StoreCost, AQueueThatWasBusyFreesItsMemory) {
   EXPECT_EQ(store_->state().partition(idle)->queue.memory_bytes(), 0U);
 }
 
+TEST_P(StoreCost, ShortQueuesStayInMemoryUpToTheirCommonLimit) {
+  options_.tail_bytes = 128 << 10;
+  options_.slab_bytes = 8 << 10;
+  options_.queue_round_bytes = 500 * sizeof(QueueRun);
+  const auto runs_max = static_cast<std::int64_t>(kQueueMemoryPerTailByte * (128 << 10) / sizeof(QueueRun));
+  open(500, 1 << 30);
+  const Bytes batch = make_batch({.body_bytes = 3});
+  for (std::int64_t i = 0; i < runs_max - 100; ++i) append(batch);
+  EXPECT_EQ(files_.units.writes, 0);
+  const std::int64_t batches = 2 * runs_max * GetParam();
+  for (std::int64_t i = 0; i < batches; ++i) append(batch);
+  std::int64_t runs = 0;
+  for (const auto& [id, partition] : store_->state().partitions()) runs += partition.queue.run_count();
+  EXPECT_LE(runs, runs_max + 1000);
+  EXPECT_LE(files_.units.writes, (batches + 1000) / (runs_max / 500)) << "only queues above the average are written";
+}
+
 TEST_P(StoreCost, ACheckpointDoesNotGrowWithTheSlicesOfSealedFiles) {
   constexpr std::int32_t kPartitions = 2000;
   constexpr std::int64_t kFileBytes = 320 << 10;  // just over one batch of each partition

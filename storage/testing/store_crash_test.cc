@@ -53,6 +53,14 @@ TEST(StoreCrash, LosesNothingWithCompactQueuesAndConversions) {
   EXPECT_EQ(judged.failure, "");
 }
 
+TEST(StoreCrash, LosesNothingWhilePartitionsChangeDuringACheckpoint) {
+  const Judged judged = judge_runs(test_scale(1'500, 60'000), [](std::uint64_t run) {
+    return CrashJudge::Options{
+        .operations = 1000, .one_in = 4, .changes_queue_formats = run % 2 == 1, .checkpoints_in_pieces = true};
+  });
+  EXPECT_EQ(judged.failure, "");
+}
+
 TEST(StoreCrash, ReachesTheSameStateWhereverItsRecoveryIsCutShort) {
   const Judged judged = judge_runs(test_scale(1'500, 20'000), [](std::uint64_t run) {
     const bool is_long = run % 2 == 1;

@@ -187,12 +187,16 @@ void take_steps(TestStore& store, Instant& now, int count) {
 }
 
 TEST(StoreFaultOfSpace, WhatIsDeletedMakesRoomOnADiskThatIsFullToTheLastBlock) {
-  for (const std::int64_t checkpoint_interval_bytes : {std::int64_t{48} << 10, kNever}) {
-    SCOPED_TRACE(checkpoint_interval_bytes);
+  constexpr std::int64_t kOften = 48 << 10;
+  for (const auto& [checkpoint_interval_bytes, piece_bytes] :
+       {std::pair{kOften, kCheckpointPieceBytes}, {kNever, kCheckpointPieceBytes}, {kOften, 1}, {kNever, 1}}) {
+    SCOPED_TRACE(testing::Message() << checkpoint_interval_bytes << " " << piece_bytes);
     TestStore store;
     store.options().checkpoint_interval_bytes = checkpoint_interval_bytes;
+    store.options().checkpoint_piece_bytes = piece_bytes;
     ASSERT_TRUE(store.open());
     const PartitionId id = store.create("a");
+    if (piece_bytes == 1) store.create("b");
     store.files().set_capacity(2 << 20);
     Instant now{};
     const auto refusal = [&] {

@@ -47,6 +47,14 @@ TEST_F(CleanerScheduleTest, RunsEachCheckAtItsIntervalOfUptime) {
   EXPECT_EQ(tick(330), "round retention");
 }
 
+TEST_F(CleanerScheduleTest, RoutineRoundsAreFurtherApartWithManyPartitions) {
+  schedule.configure({.initial_delay_ms = INT64_MAX, .retention_interval_ms = INT64_MAX, .backoff_ms = 15'000});
+  plan.memory.partition_count = 100'000;
+  tick(0);
+  EXPECT_EQ(tick(89), "none");
+  EXPECT_EQ(tick(90), "round compaction");
+}
+
 TEST_F(CleanerScheduleTest, AppliesNewIntervalsAtOnce) {
   tick(30);
   EXPECT_EQ(schedule.tick_interval_ms(), 1000);

@@ -3,13 +3,16 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <iterator>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "protocol/base/hex.h"
 #include "protocol/testing/document_example.h"
+#include "storage/commitlog/state/checkpoint_encoder.h"
 #include "storage/testing/env/memory_file_system.h"
 
 namespace braid::storage::checkpoint_test {
@@ -104,6 +107,55 @@ TEST(Checkpoint, HoldsAllOfAState) {
   EXPECT_EQ(again->partition(*id)->queue.find(Offset{11})->run.tag_hash, 2112);
   EXPECT_EQ(again->partition(*id)->slices.living(Offset{10}).size(), 1U);
   ASSERT_EQ(again->removals().size(), 1U);
+}
+
+TEST(Checkpoint, InPiecesDescribesTheStateAtItsBeginning) {
+  ShardState state(kGeometry);
+  EntryHeader header;
+  header.position = LogPosition{4096};
+  header.size_bytes = 104;
+  header.topic = protocol::uuid_from_halves(5, 5);
+  const auto apply = [&](EntryType type, std::int32_t queue, std::int64_t base) {
+    header.position = header.end();
+    header.type = type;
+    header.queue = QueueId{queue};
+    header.base = Offset{base};
+    header.count = type == EntryType::kBatch ? 3 : 0;
+    state.apply(header, type == EntryType::kCreated ? encode_created(0, "orders") : Bytes{}, {}, {});
+  };
+  for (std::int32_t queue = 0; queue < 6; ++queue) {
+    apply(EntryType::kCreated, queue, 0);
+    apply(EntryType::kBatch, queue, 0);
+  }
+  const Bytes expected = encode_checkpoint({}, kStore, state);
+
+  CheckpointEncoder encoder(state);
+  state.before_change = [&](const ShardPartition& partition) { encoder.preserve(partition); };
+  Bytes payload = encoder.next_piece(1);
+  apply(EntryType::kBatch, 0, 3);
+  apply(EntryType::kBatch, 2, 3);
+  apply(EntryType::kTruncated, 3, 0);
+  apply(EntryType::kStartMoved, 4, 3);
+  apply(EntryType::kRemoved, 5, 0);
+  apply(EntryType::kCreated, 6, 0);
+  int pieces = 1;
+  for (; !encoder.is_done(); ++pieces) std::ranges::copy(encoder.next_piece(1), std::back_inserter(payload));
+  EXPECT_EQ(pieces, 6);
+  EXPECT_EQ(protocol::to_hex(assemble_checkpoint({}, kStore, payload)), protocol::to_hex(expected));
+}
+
+TEST(Checkpoint, ThatIsWrittenInPiecesIsMissingUntilItIsComplete) {
+  MemoryFileSystem files;
+  ASSERT_TRUE(files.make_directory("checkpoint").has_value());
+  const CheckpointHeader header{9, LogPosition{4400}, 5, 6};
+  const Bytes slot = encode_checkpoint(header, kStore, some_state());
+  ASSERT_TRUE(store_checkpoint(files, 0, Bytes(2 * slot.size())).has_value());
+  PartialCheckpoint partial(files, 0);
+  ASSERT_TRUE(partial.append(ByteView(slot).subspan(64, 10)).has_value());
+  EXPECT_FALSE(look_at_checkpoint_slot(files, 0, kStore));
+  ASSERT_TRUE(partial.append(ByteView(slot).subspan(74)).has_value());
+  ASSERT_TRUE(partial.complete(header, kStore).has_value());
+  EXPECT_EQ(load_checkpoint_slot(files, 0), slot);
 }
 
 TEST(Checkpoint, IsNotTakenWhenAnyBitOfItIsFlippedOrItsEndIsMissing) {
