@@ -13,8 +13,8 @@ import unittest
 from xml.etree import ElementTree
 
 from chart import Json, number_text
-from compare.compare_test import DESIGNS, CompareTest
-from publish import CHART, LOCAL_MARKERS, PAGE, ROOT, SITE_MARKERS, publish, publish_headlines
+from compare.compare_test import DESIGNS, SCALING, CompareTest
+from publish import CHART, LOCAL_MARKERS, PAGE, ROOT, SCALING_CHART, SCALING_MARKERS, SITE_MARKERS, publish, publish_headlines
 from tables import HEADLINES, cell_text
 
 HEAD = "| partitions | measure | shared log | log per partition | hybrid |\n"
@@ -86,6 +86,22 @@ class Publishing(CompareTest):
             (self.out / "results.json").write_text(json.dumps(results | change))
             with self.assertRaisesRegex(SystemExit, f"nothing was published.*{message}"):
                 publish([self.out / "results.json"], self.directory)
+
+    def test_the_runs_of_scaling_make_one_chart_and_leave_the_other_figures(self):
+        paths = []
+        for broker, partitions_max in (("shared-log", 3), ("hybrid", 20)):
+            _, results = self.compare(*SCALING, "--partitions", "2,4", "--brokers", broker, "--override", f"max.broker.partitions={partitions_max}")
+            paths.append((self.out / "results.json").rename(self.directory / f"{broker}.json"))
+        publish(paths, self.directory)
+        for name, markers in ((PAGE, SITE_MARKERS), (PAGE, LOCAL_MARKERS), ("README.md", SITE_MARKERS)):
+            self.assertEqual(self.generated(name, markers), self.generated(name, markers, ROOT))
+        text = self.generated(PAGE, SCALING_MARKERS)
+        self.assertRegex(text, r"(?s)\| 2 \| \*\*All topics[^|]+\| \d[^|]+\| \d.*\| 4 \| \*\*All topics[^|]+\| – \| \d.*shared log cannot run 4 partitions")
+        self.assertIn(f"| 4 | Its calculated limit (MiB/s) | {number_text(results['scaling']['one_topic'][1]['limit'])} |", text)
+        self.assertIn(f"{number_text(results['sites'][1]['phases'][-1]['read_mib_per_second'])} MiB/s", self.generated("README.md", SCALING_MARKERS))
+        chart = ElementTree.parse(self.directory / SCALING_CHART).getroot()
+        self.assertEqual(len(chart.findall("{*}circle")), 9, "three results in each panel")
+        self.assertIn("shared log: cannot run 4 partitions (max.broker.partitions)", chart.itertext())
 
     def test_a_section_is_measured_once_and_only_publishing_changes_the_pages(self):
         self.compare("--steady-state", "--cases", "durable,cold-one", "--partitions", "2", "--rounds", "1", "--read-seconds", "0.02", "--bytes", "1MiB")

@@ -16,6 +16,8 @@ from publish import ROOT, publish
 from volume.limits import CLOUD, Model, add_volume_options
 from volume.mount import VolumeError, missing_requirement, mounted
 
+PUBLISHED_WARM_UP_SECONDS = 180  # a limit: the warm-up ends once Kafka has levelled off
+
 
 @dataclasses.dataclass(frozen=True)
 class Section:
@@ -24,14 +26,18 @@ class Section:
     arguments: str
     is_on_volume: bool = True
     has_kafka: bool = True
+    jvm_warm_up_seconds: int = PUBLISHED_WARM_UP_SECONDS
 
 
-SECTIONS = {"site": Section("--cases site --partitions 120"),
-            "many-partitions": Section("--cases site --partitions 2400"),
-            "sustained": Section("--cases sustained --cell-seconds 600", has_kafka=False),
-            "local": Section("--cases create,durable,defaults,bulk,warm,cold-one,cold-all,restart,transactions,retention,index --partitions 48",
-                             is_on_volume=False)}
-PUBLISHED_WARM_UP_SECONDS = 180  # a limit: the warm-up ends once Kafka has levelled off
+# One for each broker, so that an interruption loses little. The backlog warms Kafka up further.
+SCALING_SECTIONS = {f"scaling-{broker}": Section(f"--scaling --brokers {broker}", has_kafka=broker == "kafka", jvm_warm_up_seconds=30)
+                    for broker in ("shared-log", "log-per-partition", "hybrid", "kafka")}
+SECTIONS = {"site": Section("--steady-state --cases site --partitions 120"),
+            "many-partitions": Section("--steady-state --cases site --partitions 2400"),
+            "sustained": Section("--steady-state --cases sustained --cell-seconds 600", has_kafka=False),
+            "local": Section("--steady-state --cases create,durable,defaults,bulk,warm,cold-one,cold-all,restart,transactions,retention,index --partitions 48",
+                             is_on_volume=False),
+            **SCALING_SECTIONS}
 PROGRAM = pathlib.Path(os.environ.get("BRAID_PROGRAM", ROOT / "build/release/braid"))
 
 
@@ -55,13 +61,13 @@ def compare_on(volume: Model | None, gib: int, out: pathlib.Path, arguments: lis
         sys.exit(f"compare: {error}")
 
 
-def kafka_arguments(options: argparse.Namespace, arguments: list[str]) -> list[str]:
+def kafka_arguments(options: argparse.Namespace, arguments: list[str], warm_up_seconds: int = PUBLISHED_WARM_UP_SECONDS) -> list[str]:
     print("compare: locating Apache Kafka (Maven downloads it the first time)", file=sys.stderr)
     try:
         words = ["--kafka-home", options.kafka_home or str(kafka.home())]
     except fetched.NotRun as reason:
         sys.exit(f"compare: cannot get Apache Kafka (--no-kafka runs without it): {reason}")
-    return words + (["--jvm-warm-up", str(PUBLISHED_WARM_UP_SECONDS)] if options.publish and "--jvm-warm-up" not in option_names(arguments) else [])
+    return words + (["--jvm-warm-up", str(warm_up_seconds)] if options.publish and "--jvm-warm-up" not in option_names(arguments) else [])
 
 
 def option_names(arguments: list[str]) -> set[str]:
@@ -69,7 +75,8 @@ def option_names(arguments: list[str]) -> set[str]:
 
 
 def publish_sections(options: argparse.Namespace, arguments: list[str]) -> int:
-    """Measures each chosen section that this program has not completed with these arguments, and publishes all completed ones."""
+    """Measures each chosen section that this program has not completed with these arguments, and publishes all completed ones.
+    If only sections of --scaling are chosen, the others are left alone."""
     digest = hashlib.sha256(PROGRAM.read_bytes()).hexdigest()
     status = 0
     for name in options.sections or SECTIONS:
@@ -81,16 +88,17 @@ def publish_sections(options: argparse.Namespace, arguments: list[str]) -> int:
             continue
         print(f"compare: measuring section {name}", file=sys.stderr)
         stamp.unlink(missing_ok=True)
-        words = ["--steady-state", *section.arguments.split(), *arguments, *(kafka_arguments(options, arguments) if section.has_kafka else [])]
+        words = [*section.arguments.split(), *arguments, *(kafka_arguments(options, arguments, section.jvm_warm_up_seconds) if section.has_kafka else [])]
         ended = compare_on(volume, options.volume_gib, options.out / name, words)
         if ended not in (0, 1):
             return ended
         status |= ended
         if ended == 0:
             stamp.write_text(identity)
-    completed = [name for name in SECTIONS if (options.out / f"{name}.done").exists()]
+    wanted = SCALING_SECTIONS if set(options.sections or SECTIONS) <= set(SCALING_SECTIONS) else SECTIONS
+    completed = [name for name in wanted if (options.out / f"{name}.done").exists()]
     publish([options.out / name / "results.json" for name in completed], ROOT)
-    if missing := [name for name in SECTIONS if name not in completed]:
+    if missing := [name for name in wanted if name not in completed]:
         print(f"compare: the tables lack new results of these sections: {', '.join(missing)}", file=sys.stderr)
     return status
 
@@ -102,12 +110,17 @@ def main() -> int:
     parser.add_argument("--no-kafka", action="store_true", help="compare only the three layouts")
     parser.add_argument("--publish", action=argparse.BooleanOptionalAction, default=False,
                         help="measure all sections, or the given --cases, and rewrite docs/operations/performance.md and the README")
+    parser.add_argument("--scaling", action="store_true", help="the chart from 120 to 100,000 partitions; with --publish, only its sections")
     parser.add_argument("--sections", nargs="+", choices=list(SECTIONS), help="with --publish: measure only these")
     parser.add_argument("--again", action="store_true", help="with --publish: also measure the sections that this program has completed")
     parser.add_argument("--results", nargs="+", type=pathlib.Path, metavar="FILE", help="with --publish: measure nothing, and publish these results.json")
     add_volume_options(parser, "keep the brokers' data on a volume")
     options, arguments = parser.parse_known_args()
     given = option_names(arguments)
+    if options.scaling and options.publish and "--cases" not in given:
+        options.sections = options.sections or list(SCALING_SECTIONS)
+    elif options.scaling:
+        arguments.append("--scaling")
     if options.volume and (options.results or {"--data", "--disk-model", "--simulate-disk"} & given):
         parser.error("--volume cannot be combined with --data, --disk-model, --simulate-disk or --results")
     has_sections = options.publish and not options.results and "--cases" not in given

@@ -52,8 +52,11 @@ def headline_titles(results: Json) -> dict[str, str]:
 
 
 def at_fewest_partitions(results: Json) -> Json:
-    """The run with only the rows and turns of the site's lowest partition count."""
-    partitions = min(site["partitions"] for site in results["sites"])
+    return at_partitions(results, min(site["partitions"] for site in results["sites"]))
+
+
+def at_partitions(results: Json, partitions: int) -> Json:
+    """The run with only the rows and turns of one partition count."""
     return results | {"sites": [site for site in results["sites"] if site["partitions"] == partitions],
                       "metrics": [each | {"rows": rows} for each in results["metrics"]
                                   if (rows := [row for row in each["rows"] if row["partitions"] == partitions])]}
