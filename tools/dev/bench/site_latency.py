@@ -14,6 +14,12 @@
   partitions    franz-go with --many-partitions
   retention     only if named: one Braid broker in steady retention on volumes of --retention-gib, and then beside reads
 
+These run only if they are named, on one Braid broker with --partitions. The first two share a broker and its backlog:
+
+  replay        a franz-go consumer catches up from the disk while the franz-go producers go on, and checks every record
+  groups        the same with a group of eight Java consumers, and then with one of eight librdkafka consumers
+  plateau       one round of --plateau-seconds in steady retention; it fails unless memory, inodes and disk space level off
+
 It needs root and FUSE. A figure is bold if the client waits more than two disk latencies longer than on Kafka.
 """
 
@@ -22,16 +28,17 @@ import contextlib
 import dataclasses
 from collections.abc import Callable, Iterator
 
-from bench import arguments, cluster_events, method, site_cases, site_retention
+from bench import arguments, cluster_events, method, site_cases, site_plateau, site_replay, site_retention
 from bench.deployment import Deployment, Volumes
 from bench.lab import Run
 from bench.processes import MIB, output_of
 from bench.results import progress
 from bench.site_cases import LONG_CASE_FACTOR, SLOW_WARM_UP_FACTOR, Figures, Site, franz_go, java, librdkafka
 from harness import http_pages
-from volume.limits import CLOUD, default_gib, parse_model
+from volume.limits import CLOUD, default_gib, parse_gib, parse_model
 
-SMOKE = "--latencies 0.7 --site-topics 2 --site-rate 200 --many-partitions 24 --commits 20 --seconds 0.5 --warm-up 0.25"
+SMOKE = ("--latencies 0.7 --site-topics 2 --site-rate 200 --many-partitions 24 --commits 20 --seconds 0.5 --warm-up 0.25 --partitions 24 --backlog-mib 2 "
+         "--backlog-rate 2000 --steady-seconds 0.5 --plateau-seconds 6 --plateau-retention 1")
 KAFKA = "Kafka"
 WARM_UP_TURN_SECONDS = 1
 TOUCHED_MIB_PER_BROKER = 512  # about what a volume takes in one turn
@@ -75,7 +82,7 @@ def latencies(text: str) -> list[float]:
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
-    arguments.add_names(parser, "--cases", [*CASES, "retention"], CASES)
+    arguments.add_names(parser, "--cases", [*CASES, "retention", *site_replay.READERS, "plateau"], CASES)
     arguments.add(parser, "--latencies", latencies, "0.7,2.5", "of the volumes, in ms")
     arguments.add(parser, "--brokers", arguments.counts, "1,3", "cluster sizes; every broker has a volume and a replica of each partition")
     arguments.add(parser, "--site-rate", arguments.count, 5000, "records per second")
@@ -86,16 +93,25 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     arguments.add(parser, "--commits", arguments.count, 4000, "for the case pipelined")
     arguments.add(parser, "--seconds", arguments.positive, 2, f"of each measurement; neighbour and partitions take {LONG_CASE_FACTOR} times as long")
     arguments.add(parser, "--warm-up", arguments.non_negative, 0.5, "seconds before each measurement; some clients get a multiple")
+    parser.add_argument("--partitions", type=arguments.counts, help=f"partition counts for replay and groups (default: {site_replay.PARTITIONS}), "
+                        f"and for plateau (default: {site_plateau.PARTITIONS})")
+    arguments.add(parser, "--volume-gib", parse_gib, default_gib(), "for those three cases; every block that was ever written takes memory")
+    arguments.add(parser, "--backlog-mib", arguments.count, 1024, "for replay and groups")
+    arguments.add(parser, "--backlog-rate", arguments.count, 24_000, "records per second at which that backlog is written")
+    arguments.add(parser, "--steady-seconds", arguments.positive, 10, "of writes without a consumer before each read of the backlog")
+    arguments.add(parser, "--catch-up-seconds", arguments.positive, 120, "after which a reader that has not read the backlog fails")
+    arguments.add(parser, "--plateau-seconds", arguments.positive, 3600, "the duration of the case plateau")
+    arguments.add(parser, "--plateau-retention", arguments.positive, 600, "its retention in seconds")
     arguments.add_baseline(parser)
     parser.set_defaults(volume=CLOUD)
 
 
 def download(options: argparse.Namespace) -> None:
     """Raises fetched.NotRun."""
-    if set(options.cases) & set(CASES):
+    if set(options.cases) & {*CASES, *site_replay.READERS}:
         franz_go()
         librdkafka("plain")
-    if "java" in options.cases:
+    if set(options.cases) & {"java", "groups"}:
         java()
 
 
@@ -182,10 +198,16 @@ class Comparison:
 
 def measure(run: Run) -> None:
     options, fastest = run.options, min(run.options.latencies)
-    run.results.note(f"The producers send {options.site_rate:,} records/s to {options.site_topics * cluster_events.PARTITIONS_PER_TOPIC:,} partitions. "
+    has_usual_partitions = set(options.cases) & {*CASES, "retention"}
+    partitions = f" to {options.site_topics * cluster_events.PARTITIONS_PER_TOPIC:,} partitions" if has_usual_partitions else ""
+    run.results.note(f"The producers send {options.site_rate:,} records/s{partitions}. "
                      f"Each broker has its own **modelled disk** with {CLOUD.iops:,} IOPS and {CLOUD.mib_per_second} MiB/s.")
     if "retention" in options.cases:
         site_retention.measure(run, programs_of(options))
+    if set(options.cases) & set(site_replay.READERS):
+        site_replay.measure(run, programs_of(options))
+    if "plateau" in options.cases:
+        site_plateau.measure(run, programs_of(options))
     if not set(options.cases) & set(CASES):
         return
     if not options.no_kafka:

@@ -8,7 +8,7 @@ import sys
 import tempfile
 import unittest
 
-from bench import cluster_events, commands, publish, site_latency
+from bench import cluster_events, commands, publish, site_latency, site_plateau
 from harness import fetched
 from harness.broker import PROGRAM, SANITIZED
 from volume.mount import missing_requirement
@@ -84,6 +84,24 @@ class Smoke(unittest.TestCase):
         self.assertIn("steady: disk reads, KiB, retention on 1 GiB at 0.7 ms", output)
         for phase in ("steady", "lagging", "cold-one", "cold-all"):
             self.assertGreater(min(output[f"{phase}: write p99, ms, retention on 1 GiB at 0.7 ms"]["Braid"]), 0)
+
+    @unittest.skipIf(missing_requirement(), missing_requirement())
+    def test_real_consumers_catch_up_and_check_every_record(self):
+        self.require_site_clients()
+        output = self.output_of("site --cases replay,groups --no-kafka")
+        for reader in ("franz-go", "8 Java", "8 librdkafka"):
+            for row in ("records checked", "cold read: rate, MiB/s", "cold read: CPU time of the consumers, s", "peak anonymous memory, MiB"):
+                self.assertGreater(min(output[f"{row}, {reader}, 24 partitions at 0.7 ms"]["Braid"]), 0)
+
+    @unittest.skipIf(missing_requirement(), missing_requirement())
+    def test_json_of_the_plateau(self):
+        output = self.output_of("site --cases plateau --volume-gib 1 --no-kafka")
+        self.assertEqual(list(output["until 6 s, peaks of the plateau of Braid with 24 partitions on 1 GiB"]),
+                         ["anonymous memory, MiB", "inodes", "disk space, MiB"])
+
+    def test_a_plateau_may_have_a_sawtooth_but_no_trend(self):
+        rows = [{"sawtooth": 1000 + 300 * (number % 3), "leak": 1000 + 20 * number, "few": number} for number in range(12)]
+        self.assertEqual(site_plateau.still_growing(rows, dict.fromkeys(rows[0], 10)), ["leak from 1,140 to 1,220"])
 
     def test_json_of_cluster_events(self):
         self.require_producers()

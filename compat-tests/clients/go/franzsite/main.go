@@ -2,9 +2,12 @@
 //
 // usage: franzsite SERVERS RECORDS_PER_SECOND TOPIC...
 //
+//	franzsite read SERVERS TOPIC... (see reader.go)
+//
 // Each line of standard input ends a phase and names it. After the end of the input, the program waits for all
 // acknowledgements and prints JSON. A record belongs to the phase in which it was due, and its latency counts from then.
 // Each value begins with that time, as big-endian nanoseconds since the epoch, so that a consumer can do the same.
+// The rest repeats the record's number, which is also its key.
 package main
 
 import (
@@ -42,7 +45,11 @@ type site struct {
 	end             atomic.Int64 // nanoseconds after began
 	mutex           sync.Mutex
 	samples         []sample
+	checksum        uint64
 }
+
+// checksumTerm is a record's part of a sum that does not depend on the order of the records.
+func checksumTerm(dueNanos, number uint64) uint64 { return dueNanos * (number + 1) }
 
 // produce sends every fourth record of the schedule, and ends the program if one fails.
 func (s *site) produce(first int) {
@@ -59,8 +66,11 @@ func (s *site) produce(first int) {
 			break
 		}
 		time.Sleep(due - time.Since(s.began))
-		value := make([]byte, recordBytes)
-		binary.BigEndian.PutUint64(value, uint64(s.began.Add(due).UnixNano()))
+		dueNanos := uint64(s.began.Add(due).UnixNano())
+		value := binary.BigEndian.AppendUint64(make([]byte, 0, recordBytes), dueNanos)
+		for len(value) < recordBytes {
+			value = binary.BigEndian.AppendUint64(value, uint64(number))
+		}
 		record := &kgo.Record{Topic: s.topics[random.IntN(len(s.topics))], Key: []byte(strconv.Itoa(number)), Value: value}
 		client.Produce(context.Background(), record, func(_ *kgo.Record, err error) {
 			if err != nil {
@@ -69,6 +79,7 @@ func (s *site) produce(first int) {
 			s.mutex.Lock()
 			defer s.mutex.Unlock()
 			s.samples = append(s.samples, sample{due, time.Since(s.began) - due})
+			s.checksum += checksumTerm(dueNanos, uint64(number))
 			if len(s.samples) == 1 {
 				log.Print("the first record is acknowledged")
 			}
@@ -96,7 +107,11 @@ func (s *site) percentiles(begin, end time.Duration) map[string]float64 {
 
 func main() {
 	if len(os.Args) < 4 {
-		log.Fatal("usage: franzsite SERVERS RECORDS_PER_SECOND TOPIC...")
+		log.Fatal("usage: franzsite SERVERS RECORDS_PER_SECOND TOPIC..., or franzsite read SERVERS TOPIC...")
+	}
+	if os.Args[1] == "read" {
+		read(strings.Split(os.Args[2], ","), os.Args[3:])
+		return
 	}
 	rate, err := strconv.Atoi(os.Args[2])
 	if err != nil || rate < 1 {
@@ -123,7 +138,7 @@ func main() {
 	for index, name := range names {
 		phases[name] = load.percentiles(bounds[index], bounds[index+1])
 	}
-	if err := json.NewEncoder(os.Stdout).Encode(map[string]any{"records": len(load.samples), "latency_ms": phases}); err != nil {
+	if err := json.NewEncoder(os.Stdout).Encode(map[string]any{"records": len(load.samples), "checksum": load.checksum, "latency_ms": phases}); err != nil {
 		log.Fatalf("cannot print the result: %v", err)
 	}
 }

@@ -17,7 +17,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /**
  * One Java producer with default settings, for {@code ./dev bench site}. Its arguments (SERVERS RECORDS_PER_SECOND TOPIC...), the phases on
- * standard input and the output are those of go/franzsite. A failed write ends the program with exit code 1.
+ * standard input and the output are those of go/franzsite, without the checksum. A failed write ends the program with exit code 1.
  */
 public final class Site {
     private static final byte[] VALUE = new byte[1024];
