@@ -177,6 +177,10 @@ Result<storage::ReadPlan> HostedStore::plan_read(const Partition& partition, con
   return plan;
 }
 
+std::optional<storage::Placement> HostedStore::estimate_placement(const Partition& partition, Offset from) const {
+  return log().estimate_placement(partition.place().stored, from);
+}
+
 void HostedStore::report_read_error(const Partition& partition, Offset offset, const boost::system::error_code& error) {
   if (partition.topic().replicated && error == make_error_code(storage::StorageErrc::corrupt))
     owner_.replication()->found_corrupt(partition, offset);

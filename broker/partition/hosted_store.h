@@ -89,6 +89,8 @@ class HostedStore {
   void stop_reading();
   /// As LogStore::plan_read(). The functions of planned_reads.h carry the plan out.
   protocol::Result<storage::ReadPlan> plan_read(const Partition& partition, const storage::ReadRequest& request);
+  /// As in LogStore.
+  std::optional<storage::Placement> estimate_placement(const Partition& partition, storage::Offset from) const;
   /// Logs a failed read, at a limited rate because clients retry.
   void report_read_error(const Partition& partition, storage::Offset offset, const boost::system::error_code& error);
 

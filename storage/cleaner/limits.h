@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
@@ -19,9 +20,11 @@ inline constexpr std::size_t kCleanedPerLaneJob = 128;
 /// With more partitions than this, one disk operation for each is no longer cheap. Scattered records then stay in the
 /// CommitLog, because a file would take more than two sweeps, and retention deletes small spans whole.
 inline constexpr std::size_t kManyPartitions = 8192;
-/// Such a span is searched only if it has this size, or if its file is older than the retention by this time.
+/// Such a span is searched only if it has this size, or if its file is older than the retention by the wait below.
 inline constexpr std::int64_t kSearchedSpanBytesMin = std::int64_t{1} << 20;
-inline constexpr std::int64_t kWholeSpanWaitMsMax = std::int64_t{6} * 60 * 60 * 1000;
+constexpr std::int64_t whole_span_wait_ms(std::int64_t segment_ms) {
+  return std::min(segment_ms / 16, std::int64_t{6} * 60 * 60 * 1000);
+}
 /// The pause between routine rounds counts once for each this many partitions, which keeps them below 1 % of a core.
 inline constexpr std::int64_t kPartitionsPerBackoff = 16'384;
 

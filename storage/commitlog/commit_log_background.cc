@@ -138,8 +138,7 @@ std::unique_ptr<Chore> CommitLogBackground::next_chore(Instant now) {
   now_ = now;
   blocks_.observe(now);
   mark_idle(now);
-  // Freeing a file changes all its partitions, which a checkpoint would have to copy at once.
-  if (!checkpoints_.is_encoding()) dead_files_.step(checkpoints_.freed_may_go());
+  dead_files_.step(checkpoints_.freed_may_go());
   queue_formats_.step();
   std::unique_ptr<Chore> chore = choose_chore();
   running_chore_ = chore.get();
@@ -160,7 +159,9 @@ std::unique_ptr<StoreChore> CommitLogBackground::choose_chore() {
   if (!chore) chore = queue_trim_.next_chore(shard_.progress.synced());
   if (!chore) chore = queue_formats_.removal_chore();
   // Dead files wait for it, and on a full disk blocks can be prepared only when they are gone.
-  if (!chore && may_grow && dead_files_.needs_checkpoint(checkpoints_.freed_may_go())) chore = checkpoint_chore();
+  const bool awaits_checkpoint =
+      dead_files_.needs_checkpoint(checkpoints_.freed_may_go()) || (retry_at_ && checkpoints_.is_encoding());
+  if (!chore && may_grow && awaits_checkpoint) chore = checkpoint_chore();
   if (!chore && may_grow && allocates) chore = allocation_chore();
   if (!chore && !shard_.progress.waits_for_space())
     chore = space_reserve_.next_chore(reserved_log_bytes(), blocks_.volume(), now_);

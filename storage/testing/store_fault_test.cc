@@ -216,6 +216,29 @@ TEST(StoreFaultOfSpace, WhatIsDeletedMakesRoomOnADiskThatIsFullToTheLastBlock) {
   }
 }
 
+TEST(StoreFaultOfSpace, ADiskThatFillsBetweenThePiecesOfACheckpointIsFreedAgain) {
+  TestStore store;
+  store.options().checkpoint_piece_bytes = 1;
+  ASSERT_TRUE(store.open());
+  const PartitionId id = store.create("a");
+  for (int i = 0; i < 100; ++i) store.create("b", i);
+  store.files().set_capacity(4 << 20);
+  Instant now{};
+  const auto has_room = [&] { return store.store().reserve(1000, Purpose::kProduce).has_value(); };
+  for (int i = 0; i < 600; ++i) store.append(id, 800);
+  store.settle();
+  while (!store.store().state().before_change && !HasFailure()) {
+    if (has_room()) store.append(id, 800);
+    take_steps(store, now, 1);
+  }
+  const auto others = store.files().open("of-others", {.mode = OpenMode::kCreate});
+  for (std::uint64_t at = 0; (*others)->write(at, Bytes(4096)).has_value();) at += 4096;
+  while (has_room()) store.append(id, 800);
+  store.trim(id, store.store().view(id).end);
+  for (int i = 0; i < 2000 && !has_room(); ++i) take_steps(store, now, 1);
+  EXPECT_TRUE(has_room());
+}
+
 TEST(StoreFaultOfSpace, FilesThatWentWithoutACheckpointAreMissedByNobody) {
   for (const bool has_old_one : {false, true}) {
     SCOPED_TRACE(has_old_one ? "the last checkpoint ends in a file that went" : "there is no checkpoint");

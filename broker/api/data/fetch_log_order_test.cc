@@ -100,6 +100,14 @@ TEST_P(FetchInLogOrder, ResponsesMoveThroughTheLogAndLoseNothing) {
   EXPECT_EQ(all, expected);
 }
 
+TEST_P(FetchInLogOrder, ABatchAboveTheLimitsDoesNotWaitForTheBacklog) {
+  asking_.partitions.front() = {.topic = "filler"};  // in place of partition 0
+  answered_ = fetch(node_, asking_);
+  if (GetParam())
+    answered_ = fetch(node_, {.session_id = answered_.session_id, .session_epoch = 1, .bytes_max = kResponseBytes});
+  EXPECT_GT(answered_.partitions[0].records.size(), 100'000U);
+}
+
 TEST_P(FetchInLogOrder, APartitionInTheBacklogReportsAnErrorAtOnce) {
   poll();
   const std::int32_t waiting = std::ranges::find_if(offsets_, [](const auto& each) { return each.second == 0; })->first;

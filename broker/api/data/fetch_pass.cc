@@ -9,6 +9,7 @@
 #include "broker/indexing/view_read.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/limits.h"
+#include "broker/partition/read/remote_reader.h"
 #include "broker/runtime/wake.h"
 #include "protocol/base/check.h"
 
@@ -44,7 +45,7 @@ void FetchPass::begin(ByteShare granted) {
   memory_ = std::move(granted);
   number_ = session_.begin_pass();
   next_news_ = session_.news().begin();
-  leaves_news_ = false;
+  leaves_news_ = begins_with_backlog_ = has_remote_reads_ = false;
   windows_.reset();
   next_window_ = 0;
   if (is_full_fetch_) results_.reserve(session_.size());
@@ -69,13 +70,15 @@ bool FetchPass::plan_step() {
     if (left == 0) return false;
     plan_window(validator, (*windows_)[next_window_++]);
   }
-  reader_.begin_with(first_window_read_);
+  // Whichever is read first may take the whole response, or exceed it with one large batch. So they take turns. Without
+  // a session, the client rotates its partitions.
+  if (session_.id() != 0 ? number_ % 2 == 1 : begins_with_backlog_) reader_.begin_with(first_window_read_);
   return true;
 }
 
 /// An incremental response need not list every partition, and those that are left come first in the next one.
 bool FetchPass::has_planned_enough() const {
-  return !is_full_fetch_ && reader_.size() >= kPlannedReadsMin &&
+  return !is_full_fetch_ && !has_remote_reads_ && reader_.size() >= kPlannedReadsMin &&
          reader_.expected_bytes() >=
              std::min(params_.max_bytes, std::max(kFetchResponseBytesPreferred, params_.min_bytes));
 }
@@ -93,9 +96,10 @@ bool FetchPass::defer_if_sparse(const FetchResult& result) {
   FetchedPartition& entry = *result.entry;
   if (session_.size() < kBacklogSessionPartitionsMin || entry.view_settings) return false;
   const Partition& partition = *entry.partition();
-  const auto placement = partition.store().log().estimate_placement(partition.place().stored, entry.position.from);
+  const auto placement = partition.store().estimate_placement(partition, entry.position.from);
   if (!placement || !FetchBacklog::is_sparse(*placement)) return false;
   session_.defer(entry, *placement);
+  begins_with_backlog_ = begins_with_backlog_ || reader_.empty();
   return true;
 }
 
@@ -135,6 +139,7 @@ bool FetchPass::wants_records(const FetchResult& result) const {
 
 void FetchPass::plan_read(FetchResult& result) {
   Partition& partition = *result.entry->partition();
+  has_remote_reads_ = has_remote_reads_ || is_remote(partition, result.next_offset());
   result.read_index = reader_.add(partition, read_request(result), params_.isolation);
   if (const auto& settings = result.entry->view_settings)
     reader_.filter(*result.read_index, view_read(node_.indexer, *settings->view, partition, params_.isolation));
@@ -228,7 +233,9 @@ void FetchPass::discard() {
   // Later passes skip the partitions on which the client is up to date, so thousands of idle ones cost nothing.
   for (const FetchResult& result : results_) {
     // The response must list what this pass has found, also for the partitions in the backlog.
-    if (is_full_fetch_ || result.has_update()) {
+    if (is_full_fetch_) {
+      session_.to_the_end(*result.entry);  // in the order of the request
+    } else if (result.has_update()) {
       session_.add_news(*result.entry);
     } else {
       update_session(result);

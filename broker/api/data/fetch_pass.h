@@ -108,6 +108,8 @@ class FetchPass {
   FetchSession::News::iterator next_news_;
   bool leaves_news_ = false;                                  // the response was full before all were validated
   std::optional<std::vector<FetchBacklog::Window>> windows_;  // set after the news
+  bool begins_with_backlog_ = false;                          // the first partition that has records was deferred
+  bool has_remote_reads_ = false;  // they may return nothing, and must not hide the later partitions
   std::size_t next_window_ = 0;
   std::size_t first_window_read_ = 0;
   protocol::RecycledVector<FetchResult> results_;

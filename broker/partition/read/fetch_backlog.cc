@@ -1,6 +1,7 @@
 #include "broker/partition/read/fetch_backlog.h"
 
 #include <algorithm>
+#include <iterator>
 #include <span>
 
 namespace braid::broker {
@@ -45,6 +46,9 @@ std::vector<FetchBacklog::Window> FetchBacklog::select(Limits limits) {
       oldest.push_back({&*entry, storage::LogPosition{entry->placement_.position.value + kOldestWindowBytes}});
   }
   windows.insert(windows.begin(), oldest.begin(), oldest.end());
+  // Only the first batch of a response may exceed the limits.
+  const auto first = std::ranges::find(windows, empty() ? nullptr : &by_age_.front(), &Window::entry);
+  if (first != windows.end()) std::rotate(windows.begin(), first, std::next(first));
   for (Window& window : windows) {
     const storage::Placement& placement = window.entry->placement_;
     const double span_bytes = std::max(static_cast<double>(window.end.value) - position_of(placement), 0.0);

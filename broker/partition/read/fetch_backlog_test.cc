@@ -94,6 +94,13 @@ TEST_F(FetchBacklogTest, APartitionFarAheadOfTheOthersIsServedInTurn) {
   EXPECT_EQ(serve().front(), 100'000 * kMiB);
 }
 
+TEST_F(FetchBacklogTest, ThePartitionThatHasWaitedLongestMaySendAnOversizedBatch) {
+  add(1, 5000, 0, 1e-5);
+  add(10, 100'000 * kMiB, 1024, 1e-5);
+  add(10'000, 0, 1024, 1e-5);
+  EXPECT_EQ(serve().front(), 5000);
+}
+
 TEST_F(FetchBacklogTest, EachLogGetsItsPartOfAResponse) {
   add(10'000, 0, 1024, 1e-5, &backlog_);
   add(10'000, 100'000 * kMiB, 1024, 1e-5, &entries_);

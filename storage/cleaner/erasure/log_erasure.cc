@@ -7,6 +7,8 @@
 #include "storage/commitlog/format/log_geometry.h"
 #include "storage/files/number_file.h"
 
+#include "storage/cleaner/limits.h"
+
 namespace braid::storage {
 
 LogErasure::LogErasure(StoreAccess& access, const ShrinkingJob& shrinking)
@@ -39,9 +41,13 @@ Result<void> LogErasure::run_round(const CleanerRound& round) {
     const LogDeadlines::Loss& loss = losses[index];
     const SurveyedPartition& partition = survey[loss.partition];
     if (!layout.contains(partition.id)) return;  // its removal names the files
-    const std::int64_t passed_ms = partition.configured.retention_ms >= 0 ? unchecked_ms : 0;
+    const CleaningPolicy& policy = partition.configured;
+    // erasure_ms() allows for a step, but the wait for a whole span can be longer.
+    const std::int64_t waited_ms = survey.size() > kManyPartitions ? whole_span_wait_ms(policy.segment_ms) : 0;
+    const std::int64_t late_ms = std::max<std::int64_t>(waited_ms - retention_step(policy).ms, 0);
+    const std::int64_t passed_ms = policy.retention_ms >= 0 ? unchecked_ms + late_ms : 0;
     deadlines_.note_files(layout.files_with(partition.id, loss.begin, loss.end),
-                          std::max(erasure_ms(partition.configured), passed_ms) - passed_ms, now_ms);
+                          std::max(erasure_ms(policy), passed_ms) - passed_ms, now_ms);
   }));
   std::vector<LogPosition> files;
   const auto look = [&] {

@@ -66,7 +66,7 @@ TEST_F(ManyPartitions, RetentionDeletesWholeSpansWithoutReading) {
   EXPECT_LT(disk_.calls(Operation::kRead) - reads, 20U);
 }
 
-TEST_F(ManyPartitions, AFileThatStaysOpenDelaysRetentionByHalfOfSegmentMsAtMost) {
+TEST_F(ManyPartitions, AFileThatStaysOpenDelaysRetentionByASixteenthOfSegmentMsAtMost) {
   create({.retention_ms = kHourMs, .segment_ms = 2 * kHourMs});
   world_.clean();
   for (int round = 0; round < 3; ++round) {

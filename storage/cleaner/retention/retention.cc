@@ -47,8 +47,8 @@ bool waits_for_whole_span(const SurveyedPartition& partition, const Span& span, 
   const auto file = std::ranges::lower_bound(round.files, *span.log_file, {}, &SharedFile::position);
   const bool is_listed = file != round.files.end() && file->position == span.log_file;
   if (!is_listed || (file->active && file->created_ms == 0)) return true;  // a later check knows its age
-  const std::int64_t wait_ms = std::min(policy.segment_ms / 2, kWholeSpanWaitMsMax);
-  return round.now_ms < later_by(later_by(file->created_ms, policy.retention_ms), wait_ms);
+  return round.now_ms <
+         later_by(later_by(file->created_ms, policy.retention_ms), whole_span_wait_ms(policy.segment_ms));
 }
 
 }  // namespace

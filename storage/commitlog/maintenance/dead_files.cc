@@ -36,7 +36,8 @@ void DeadFiles::keep_room() {
     return;
   measured_end_ = end;
   measured_partitions_ = partitions;
-  blocks_.keep_back(StateSnapshot::bytes_of(shard_.state));
+  const std::int64_t bytes = StateSnapshot::bytes_of(shard_.state);
+  blocks_.keep_back(bytes + (partitions >= 10 * kSnapshotMeasuredPartitions ? bytes / 8 : 0));  // until the next look
 }
 
 void DeadFiles::step(LogPosition checkpointed) {
@@ -63,6 +64,8 @@ void DeadFiles::step(LogPosition checkpointed) {
       break;
     }
     case Freeing::kSnapshot:
+      // Freeing a file changes every partition, and a checkpoint that is being encoded would copy them all at once.
+      if (shard_.state.before_change) return;
       for (const LogPosition file : dying_) {
         EntryHeader header;
         header.type = EntryType::kFileFreed;
