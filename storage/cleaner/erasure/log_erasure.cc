@@ -4,10 +4,9 @@
 #include <cstddef>
 #include <utility>
 
+#include "storage/cleaner/limits.h"
 #include "storage/commitlog/format/log_geometry.h"
 #include "storage/files/number_file.h"
-
-#include "storage/cleaner/limits.h"
 
 namespace braid::storage {
 
