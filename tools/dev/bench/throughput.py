@@ -39,6 +39,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     arguments.add(parser, "--mib", arguments.count, 1024, "a measurement stops writing after this much data")
     arguments.add(parser, "--seconds", arguments.positive, 5, "or after this time")
     parser.add_argument("--directories", type=arguments.count, metavar="MIB_PER_SECOND", help="compare two directories of this speed with one")
+    arguments.add_baseline(parser)
 
 
 def bench(run: Run, target: Deployment, options: str) -> Any:
@@ -89,7 +90,8 @@ def measure(run: Run) -> None:
     if run.options.directories:
         directories(run)
         return
-    targets, table = {"Braid": run.braid(NO_FSYNC), **run.kafka()}, run.results.table()
+    baseline = {"baseline": run.braid(NO_FSYNC, program=run.options.baseline)} if run.options.baseline else {}
+    targets, table = {"Braid": run.braid(NO_FSYNC), **baseline, **run.kafka()}, run.results.table()
     for case in run.options.cases:
         for row, (options, part, field) in ROWS[case].items():
             for name, target in run.rounds(case, targets):
