@@ -20,8 +20,9 @@ namespace {
 constexpr std::size_t kPartitionsPerPlanStep = 512;
 /// With fewer reads, a pass validates all partitions that have news, so that the client learns of every change at once.
 constexpr std::size_t kPlannedReadsMin = 4096;
-/// A response of the preferred size has this many batches of 1 KiB.
-constexpr std::size_t kWindowsMax = 8192;
+/// Encoding a response is one step, which takes about 10 ms for this many partitions. Smaller responses would slow
+/// down the clients, which visit all their partitions for each request.
+constexpr std::size_t kWindowsMax = 4096;
 /// A smaller session gets a slice of each partition, wherever in the log they are.
 constexpr std::size_t kBacklogSessionPartitionsMin = 32;
 
@@ -84,16 +85,25 @@ bool FetchPass::has_planned_enough() const {
 }
 
 void FetchPass::plan_news(const FetchValidator& validator, FetchedPartition& entry) {
-  if (std::exchange(entry.validated_in, number_) == number_) return;  // it has left the backlog during this pass
+  if (entry.validated_in == number_) return;  // it has left the backlog during this pass
+  if (is_continued(entry) && defer_if_sparse(entry)) return;
+  entry.validated_in = number_;
   entry.result_index = results_.size();
   FetchResult& result = results_.emplace_back(validator.validate(entry));
   if (!wants_records(result)) return;
   result.has_more = true;
-  if (!defer_if_sparse(result)) plan_read(result);
+  if (!defer_if_sparse(entry)) plan_read(result);
 }
 
-bool FetchPass::defer_if_sparse(const FetchResult& result) {
-  FetchedPartition& entry = *result.entry;
+/// Whether the previous response has brought the client up to date, so that validation can wait for the next read.
+bool FetchPass::is_continued(const FetchedPartition& entry) const {
+  const Partition* const partition = entry.partition();
+  return !is_full_fetch_ && entry.validated_in + 1 == number_ && entry.told_high_watermark >= 0 &&
+         !session_.backlog().empty() && partition != nullptr && partition->is_leader() &&
+         partition->check_leader_epoch(std::max(entry.position.leader_epoch, -1)).has_value();
+}
+
+bool FetchPass::defer_if_sparse(FetchedPartition& entry) {
   if (session_.size() < kBacklogSessionPartitionsMin || entry.view_settings) return false;
   const Partition& partition = *entry.partition();
   const auto placement = partition.store().estimate_placement(partition, entry.position.from);

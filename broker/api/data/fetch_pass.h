@@ -79,7 +79,8 @@ class FetchPass {
   storage::ReadRequest read_request(const FetchResult& result) const;
   bool has_planned_enough() const;
   void plan_news(const FetchValidator& validator, FetchedPartition& entry);
-  bool defer_if_sparse(const FetchResult& result);
+  bool is_continued(const FetchedPartition& entry) const;
+  bool defer_if_sparse(FetchedPartition& entry);
   void select_windows();
   void plan_window(const FetchValidator& validator, const FetchBacklog::Window& window);
   /// Returns false if the result needs no records.

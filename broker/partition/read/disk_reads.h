@@ -52,6 +52,9 @@ class DiskReads : public std::enable_shared_from_this<DiskReads<Item>> {
         if (shares_budget) storage::apply_budget(*found[index], plans[index].request.bytes_max, budget);
         results.emplace_back(Item(*std::move(found[index])));
       }
+      constexpr std::size_t kPlansFreedOnLaneMax = 256;  // thousands would take it milliseconds
+      if (plans.size() > kPlansFreedOnLaneMax)
+        for (storage::ReadPlan& plan : plans) plan.source.reset();
     }
   };
 
