@@ -85,8 +85,9 @@ void AuditedExchange::complete(ReplySlot slot, Completion completion) {
     finish(std::get_if<Reply>(&result), refusal != nullptr ? refusal->reason : std::string_view());
     ReplyPromise(connection_, slot).complete(std::move(result));
   };
-  // StandaloneCommits belong to the connection's loop.
-  if (body_.size() <= kAuditedOnLoopBytesMax || standalone_commits_ != nullptr) return record_and_respond();
+  // The rule of OffsetCommit uses StandaloneCommits, which belong to the connection's loop.
+  if (body_.size() <= kAuditedOnLoopBytesMax || head_.api->key == protocol::ApiKey::kOffsetCommit)
+    return record_and_respond();
   node_.workers.run(std::move(record_and_respond));
 }
 
