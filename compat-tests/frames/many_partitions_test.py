@@ -39,7 +39,9 @@ def topics_of(partitions, per_topic):
 class ManyPartitions(unittest.TestCase):
     def setUp(self):
         self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-")))
-        self.settings = {"log.dirs": self.directory, "log.initial.task.delay.ms": None, "log.retention.check.interval.ms": None, **http_pages.ON}
+        # None is the broker's default. The log per partition has a folder for each partition, and is not tested here.
+        self.settings = {"log.dirs": self.directory, "storage.layout": None, "log.initial.task.delay.ms": None,
+                         "log.retention.check.interval.ms": None, **http_pages.ON}
         self.broker = self.client = None
         self.now_ms = int(time.time() * 1000)
         print(f"\n{self.id()}", flush=True)
