@@ -9,7 +9,6 @@
 #include "broker/indexing/view_read.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/limits.h"
-#include "broker/partition/read/remote_reader.h"
 #include "broker/runtime/wake.h"
 #include "protocol/base/check.h"
 
@@ -149,7 +148,7 @@ bool FetchPass::wants_records(const FetchResult& result) const {
 
 void FetchPass::plan_read(FetchResult& result) {
   Partition& partition = *result.entry->partition();
-  has_remote_reads_ = has_remote_reads_ || is_remote(partition, result.next_offset());
+  has_remote_reads_ = has_remote_reads_ || !can_prefetch(partition, result.next_offset());
   result.read_index = reader_.add(partition, read_request(result), params_.isolation);
   if (const auto& settings = result.entry->view_settings)
     reader_.filter(*result.read_index, view_read(node_.indexer, *settings->view, partition, params_.isolation));
