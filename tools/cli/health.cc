@@ -153,7 +153,7 @@ CLI::App* add_health_command(CLI::App& app, HealthOptions& options) {
   address->excludes("--port", "--bootstrap-server", "--command-config");
   command
       ->add_flag("--safe-to-restart", options.safe_to_restart,
-                 "check instead that the other brokers can keep all its partitions writable; needs its HTTP listener")
+                 "check instead that the other replicas of its partitions are in sync; needs its HTTP listener")
       ->excludes("--port", "--bootstrap-server", "--command-config");
   command->add_option("--timeout-ms", options.timeout_ms, "how long to wait for one response")
       ->check(CLI::Range(1, kTimeoutMsMax))

@@ -338,9 +338,11 @@ std::vector<std::string_view> ClusterService::restart_risks() const {
   std::vector<std::string_view> risks;
   const AppliedMetadata& applied = metadata_.applied();
   if (!applied.backend_available() || !applied.etcd_alarm().empty())
-    risks.emplace_back("etcd is unavailable, so the broker could neither hand over nor start again");
+    risks.emplace_back("etcd is unavailable or has an alarm, so the broker could neither hand over nor start again");
   if (is_needed_for_writes(*metadata_.image()))
-    risks.emplace_back("a partition would have too few in-sync replicas until another broker has caught up");
+    risks.emplace_back(
+        "a partition would have too few in-sync replicas until another broker is running and has caught up; `braid "
+        "cluster describe` names them");
   return risks;
 }
 

@@ -43,11 +43,16 @@ Health assess_health(const ClusterState& state) {
     }
   }
   for (const auto& [id, seen] : state.brokers) add_broker_problems(health.problems, id, seen);
+  const auto is_down = [&](BrokerId id) { return state.brokers.contains(id) && !state.brokers.at(id).alive; };
+  std::vector<PartitionId> waiting;  // in `async` mode, the ISR keeps a leader that is down
   for (const auto& [name, topic] : state.topics) {
     std::int32_t index = 0;
     for (const PartitionState& partition : topic.partitions) {
       if (partition.leader == kNoBroker) {
         health.offline.push_back({name, index});
+      } else if (std::ranges::any_of(partition.isr, is_down)) {
+        health.under_replicated.push_back({name, index});
+        waiting.push_back({name, index});
       } else if (partition.is_under_replicated()) {
         health.under_replicated.push_back({name, index});
       }
@@ -57,6 +62,8 @@ Health assess_health(const ClusterState& state) {
   std::ranges::sort(health.offline, is_listed_before);
   std::ranges::sort(health.under_replicated, is_listed_before);
   add_sentence(health.problems, "These partitions are offline", health.offline);
+  std::ranges::sort(waiting, is_listed_before);
+  add_sentence(health.problems, "Writes to these partitions wait for a broker that is down", waiting);
   add_sentence(health.problems, "These partitions are under-replicated", health.under_replicated);
   return health;
 }

@@ -427,6 +427,18 @@ TEST(ClusterHealth, ANewReplicaIsNoProblemButALaggingOneIs) {
                                       "These partitions are offline: a-0."}));
 }
 
+TEST(ClusterHealth, APartitionThatWaitsForItsAsyncLeaderIsNamed) {
+  ExampleCluster example;
+  example.add_brokers(2);
+  PartitionState& partition = example.add_partition("a", {1, 2}, 0);
+  example.stop_broker(1);
+  partition.leader = 2;
+  partition.isr = {1, 2};
+  const Health health = assess_health(example.state);
+  EXPECT_EQ(health.under_replicated.size(), 1);
+  EXPECT_TRUE(mentions(health.problems, "Writes to these partitions wait for a broker that is down: a-0."));
+}
+
 TEST(ClusterHealth, TheUsersTopicsAreListedBeforeInternalOnes) {
   ExampleCluster example;
   example.add_brokers(2);
