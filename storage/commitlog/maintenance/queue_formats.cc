@@ -53,22 +53,6 @@ void QueueFormats::inherit(const QueueFormats& source, const TopicId& topic, Que
   source_.state.partition(*copy)->identity->queue_format.store(format);
 }
 
-std::map<TopicId, QueueUsage> QueueFormats::usage() const {
-  std::map<TopicId, QueueUsage> topics;
-  for (const auto& [id, partition] : source_.state.partitions()) {
-    QueueUsage& topic = topics[partition.identity->topic];
-    const QueueFormat format = partition.identity->queue_format.load();
-    const Offset begin = partition.queue.begin();
-    const QueueContent content = format == QueueFormat::kCompact
-                                     ? queue_content(partition)
-                                     : QueueContent{.offsets = partition.queue.end().value - begin.value};
-    topic.data_bytes += partition.living.bytes;
-    topic.queue_bytes += queue_size_bytes(format, content);
-    topic.compact_partitions += format == QueueFormat::kCompact ? 1 : 0;
-  }
-  return topics;
-}
-
 void QueueFormats::created(PartitionId partition) {
   PartitionIdentity& made = *source_.state.partition(partition)->identity;
   if (settings_) made.queue_format.store(initial_queue_format(settings_->of(made.topic)));

@@ -51,8 +51,6 @@ class QueueFormats {
   std::uint64_t automatic_count() const { return automatic_count_; }
   /// Whether an automatic conversion is waiting for disk space.
   bool lacks_space() const { return review_.lacks_space(); }
-  /// Takes time proportional to the partitions, and to the log files of the compact ones.
-  std::map<TopicId, QueueUsage> usage() const;
 
   // -- for the store
 
