@@ -43,7 +43,7 @@ class Formats(WithQueueFiles):
     def test_views_and_lookups_give_the_same_answers_through_conversions_and_kills(self):
         self.create_source()
         self.create_views("paid,Aa")
-        self.fill(80, size=10)
+        self.fill(110, size=10)
         self.flush_queues()
         for name, kills in (("compact", False), ("rocketmq", True), ("compact", True), ("rocketmq", False)):
             self.configure(KEY, name)
@@ -65,8 +65,8 @@ class Formats(WithQueueFiles):
     def test_the_broker_default_applies_unless_the_topic_has_its_own_value(self):
         self.create_source()
         create_topic(self.broker.port, "own", 1, [(KEY, "rocketmq")])
-        self.fill(70, size=1)
-        for _ in range(70):
+        self.fill(110, size=1)
+        for _ in range(110):
             produce(self.client, "own", 0)
         self.flush_queues()
         self.assertEqual(alter(self.client, BROKER, "", KEY, "compact"), 0)
@@ -101,7 +101,7 @@ class Formats(WithQueueFiles):
     def test_an_oversized_queue_is_reported_and_shrinks_below_two_percent(self):
         self.create_source(configs={KEY: "rocketmq"})
         create_topic(self.broker.port, "small", 1, [(KEY, "compact")])
-        for _ in range(70):
+        for _ in range(110):
             for topic in ("small", "orders"):
                 self.assertEqual(produce(self.client, topic, 0, batch=TINY).error, 0)
 
@@ -115,9 +115,9 @@ class Formats(WithQueueFiles):
         self.configure(KEY, "compact")
         self.await_format("compact")
         self.assertEqual(fetch(self.client, "orders", 0, 1500), before)
-        self.assertLess(self.queue_bytes(), 0.02 * 70 * len(TINY))
+        self.assertLess(self.queue_bytes(), 0.02 * 110 * len(TINY))
         listed = run("inspect", "consumequeue", self.shard / "consumequeue/orders/0.compact", "--format", "json")
-        self.assertEqual([(row["index"], row["count"]) for row in map(json.loads, listed.stdout.splitlines())], [(1000 * n, 1000) for n in range(70)])
+        self.assertEqual([(row["index"], row["count"]) for row in map(json.loads, listed.stdout.splitlines())], [(1000 * n, 1000) for n in range(110)])
         self.verify()
 
 

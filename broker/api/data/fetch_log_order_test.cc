@@ -2,15 +2,17 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <numeric>
-#include <random>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/testing/memory_volumes.h"
 #include "broker/testing/test_fetches.h"
+#include "storage/env/split_mix.h"
 
 namespace braid::broker::fetch_log_order_test {
 namespace {
@@ -30,13 +32,14 @@ class FetchInLogOrder : public testing::TestWithParam<bool> {
     create_topic(node_, "filler", 1);
     std::vector<std::int32_t> order(kPartitions);
     std::iota(order.begin(), order.end(), 0);
-    std::mt19937 random(1);  // NOLINT(cert-msc32-c,cert-msc51-cpp): the order must be repeatable
+    storage::SplitMix random(1);
     for (int round = 0, number = 0; round < kRounds; ++round) {
-      std::ranges::shuffle(order, random);
+      for (std::size_t count = order.size(); count > 1; --count)
+        std::swap(order[count - 1], order[random.below(count)]);
       for (const std::int32_t partition : order)
         store(node_, {std::to_string(number++) + std::string(200, ' ')}, partition);
     }
-    for (int i = 0; i < 15; ++i)  // takes the records out of the tail
+    for (int i = 0; i < 30; ++i)  // takes the records out of the tail
       ASSERT_EQ(produce(node_, batch_of_values({std::string(100'000, 'x')}), {.topic = "filler"}).error,
                 ErrorCode::kNone);
     for (std::int32_t partition = 0; partition < kPartitions; ++partition) offsets_[partition] = 0;
