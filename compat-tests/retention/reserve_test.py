@@ -72,7 +72,7 @@ class Reserve(SmallVolume):
         eventually(refuses_new_transactions, "the space for commits to be used up")
         self.assertGreater(self.commits, 30)
         producer.end(True)
-        self.assertEqual(session.values("kept"), ["in a transaction"])
+        eventually(lambda: session.values("kept") == ["in a transaction"], "the commit marker")
         self.assertEqual(self.client.committed("g0", "kept", [0]), {0: 7})
         self.delete_and_resume()
 
