@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 Settings = Mapping[str, object]
 
 CLUSTER_DEFAULTS = {**TEST_DEFAULTS, "disk.stall.timeout.ms": 60_000}  # a busy test machine must cause no failover
+LAYOUT_VALUES = ("hybrid", "shared-log", "log-per-partition", "commitlog", "partition")  # all that storage.layout takes
 LAYOUT_ONLY = {"storage.layout": LAYOUT}
 LAYOUT_AND_LOOPS = {**LAYOUT_ONLY, "loop.threads": LOOPS}
 KAFKA_CLUSTER_ID = "4L6g3nShT-eMCtK--X86sw"

@@ -35,7 +35,7 @@ import scope
 import whole_run
 from harness import fetched
 from harness.cluster import Cluster
-from harness.products import LAYOUT_AND_LOOPS, Braid, Kafka
+from harness.products import LAYOUT_AND_LOOPS, LAYOUT_VALUES, Braid, Kafka
 from progress import Progress, say
 from suite import FAIL, PASS, Result, Suite
 
@@ -158,7 +158,7 @@ def plan(name: str, asked: argparse.Namespace) -> Plan:
 
 def is_standard(asked: argparse.Namespace) -> bool:
     """The recorded results are those of the default layout and of the number of brokers that each test needs."""
-    return bool(not asked.bootstrap_server and not asked.cluster and asked.layout == "commitlog")
+    return bool(not asked.bootstrap_server and not asked.cluster and asked.layout in ("commitlog", "hybrid"))
 
 
 def run(planned: Plan, asked: argparse.Namespace, revision: str, progress: Progress) -> list[Result]:
@@ -190,7 +190,7 @@ def parse(arguments: list[str]) -> argparse.Namespace:
     parser.add_argument("--on", choices=BROKERS, default="braid")
     parser.add_argument("-b", "--bootstrap-server", metavar="HOST:PORT", help="test this plaintext broker, without the tests that need control of it")
     parser.add_argument("--disposable-cluster", action="store_true", help="confirms that the suites may change and delete anything on that broker")
-    parser.add_argument("--layout", choices=("commitlog", "partition"), default="commitlog", help="Braid's storage.layout")
+    parser.add_argument("--layout", choices=LAYOUT_VALUES, default="commitlog", help="Braid's storage.layout")
     parser.add_argument("--cluster", action="store_true", help="three brokers for every test; those that assume one will fail")
     parser.add_argument("--tests", default="*", help="a pattern of names, as in a shell")
     parser.add_argument("--everyday", action="store_true", help="the selection that `./dev test suite` runs")
@@ -201,7 +201,7 @@ def parse(arguments: list[str]) -> argparse.Namespace:
     if unknown := set(asked.suites) - set(SUITES):
         parser.error(f"no such suite: {', '.join(sorted(unknown))}")
     if asked.publish and not is_standard(asked):
-        parser.error("--publish records only runs without --bootstrap-server, --cluster and --layout partition")
+        parser.error("--publish records only runs without --bootstrap-server, --cluster and a layout other than the hybrid")
     if asked.bootstrap_server:
         if not re.fullmatch(r"[^\s,]+:\d+", asked.bootstrap_server) or asked.cluster or (asked.on, asked.layout) != ("braid", "commitlog"):
             parser.error("--bootstrap-server takes one HOST:PORT, and excludes --on, --cluster and --layout")

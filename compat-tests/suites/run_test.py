@@ -208,14 +208,14 @@ class Command(unittest.TestCase):
 
     def test_only_publish_changes_tracked_files(self):
         for arguments in ("", "franz-go", "--quick", "--everyday franz-go", "--on kafka", "--on kafka --quick", "--tests TestPing", "--cluster",
-                          "--layout partition", "--format json"):
+                          "--layout partition", "--layout log-per-partition", "--layout hybrid", "--format json"):
             self.assertEqual(self.main(*arguments.split()), (0, set()), arguments)
         self.assertEqual(self.main("--publish"), (0, {"braid.tsv", "compatibility.md"}))
         self.assertIn("| franz-go | 1 | 3 | 3 | 3 | 0 | 0 | 1 |\n", page.PAGE.read_text())
         self.assertEqual({row.revision for row in recorded.load() if row.result.suite == "franz-go"}, {"abc1234"})
         self.assertIn("## Real clients", page.PAGE.read_text())
         self.assertEqual(self.main("--publish", "--on", "kafka"), (0, {"kafka_4_4.tsv", "compatibility.md"}))
-        for arguments in (["--cluster"], ["--layout", "partition"]):
+        for arguments in (["--cluster"], ["--layout", "partition"], ["--layout", "shared-log"]):
             with self.assertRaises(SystemExit):
                 self.main("--publish", *arguments)
 

@@ -19,6 +19,7 @@ from bench.lab import Run
 from bench.processes import MIB, Failed
 from bench.results import progress
 from harness.http_pages import ON
+from harness.products import LAYOUT_VALUES
 
 SMOKE = "--duration 0.5 --soak 0.5 --rate 1 --partitions 16"
 FILE_BYTES = 64 * MIB
@@ -41,7 +42,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     arguments.add(parser, "--soak", arguments.positive, 1200, "seconds of the long run")
     arguments.add(parser, "--rate", arguments.positive, 24, "MiB/s to produce")
     arguments.add(parser, "--partitions", arguments.counts, "16,10000", "for mixed")
-    parser.add_argument("--layout", choices=arguments.LAYOUTS, default="commitlog")
+    parser.add_argument("--layout", choices=LAYOUT_VALUES, default="commitlog")
 
 
 def sample(target: Deployment) -> dict[str, float]:

@@ -10,6 +10,7 @@ from bench.deployment import Deployment, Settings
 from bench.lab import Run
 from bench.processes import Failed, output_of
 from harness.broker import PROGRAM
+from harness.products import LAYOUT_VALUES
 from harness.records_on_the_wire import produce_error, produce_request
 from harness.server_process import wait_until
 from harness.tagged_batches import Row, encode, reseal
@@ -31,7 +32,7 @@ def whole_cycles(text: str) -> int:
 
 def add_options(parser: argparse.ArgumentParser) -> None:
     arguments.add(parser, "--records", whole_cycles, 10_000_000, "a multiple of 50,000; each takes about 170 bytes of disk")
-    parser.add_argument("--layout", choices=arguments.LAYOUTS, default="commitlog")
+    parser.add_argument("--layout", choices=LAYOUT_VALUES, default="commitlog")
     parser.add_argument("--baseline", metavar="PROGRAM", help="another build of braid to compare producing with")
 
 
