@@ -380,6 +380,19 @@ TEST_P(SmallLogVolume, AFileWhoseLiveRecordsExceedTheReserveIsEmptiedInParts) {
   expect_records(world);
 }
 
+TEST_P(SmallLogVolume, FilesOfManyPartitionsAreFreedAfterAnotherProgramHasTakenTheReserve) {
+  open(200 * kMiB);
+  create(400);
+  while (append(5000)) continue;
+  ASSERT_TRUE(world.store->layout().release_reserve().has_value());
+  disk.set_capacity(disk.space().value().total_bytes - disk.space().value().available_bytes);
+  while (topics > 320) ASSERT_TRUE(world.store->remove(world.id(--topics)).has_value());
+  world.clean(1000, 30);
+  EXPECT_TRUE(resumes()) << world.messages;
+  EXPECT_EQ(world.counters().errors, 0) << world.messages;
+  expect_records(world);
+}
+
 TEST_P(SmallLogVolume, CheckpointsTakeLittleOfTheVolume) {
   open(64 * kMiB);
   create(2);

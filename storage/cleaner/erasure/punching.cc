@@ -138,11 +138,19 @@ Result<void> PunchingJob::punch_shared_files(const Survey& survey, std::span<con
   std::erase_if(files_, [&](const auto& each) { return !report.files.contains(each.first); });
   LayoutSpace& layout = access_.store().layout();
   std::int64_t reserve_bytes = 0;
-  TRY_DO(access_.host().on_lane([&] { reserve_bytes = layout.reserve_bytes(); }));
-  // Even a part of the split file needs some space, which any other file may have to give.
+  std::int64_t resuming_bytes = 0;
+  TRY_DO(access_.host().on_lane([&] {
+    reserve_bytes = layout.reserve_bytes();
+    resuming_bytes = layout.resuming_bytes(disk.total_bytes);
+  }));
+  // Even a part of the split file needs a new segment for each partition, which can cost more than the move frees. So
+  // the other files give that space, and what the disk needs to accept records again.
+  const auto partitions = static_cast<std::int64_t>(std::min(survey.size(), kSweptPartitionsMax));
+  const std::int64_t needed_bytes =
+      kRelocationSlackBytes + resuming_bytes + 2 * partitions * kRelocationBytesPerPartition;
   const auto is_needed = [&](const SharedFile& file) {
-    return is_oversized(file) || (split_file && !file.active &&
-                                  access_.disk_pressure().available_bytes + reserve_bytes < kRelocationSlackBytes);
+    return is_oversized(file) ||
+           (split_file && !file.active && access_.disk_pressure().available_bytes + reserve_bytes < needed_bytes);
   };
   for (const auto& [position, use] : report.files) {
     // Each attempt reads the headers of the whole file.
