@@ -66,6 +66,19 @@ Result<storage::Purpose> admit_decision(const MetadataDecision& decision, Hosted
   return purpose;
 }
 
+/// The disk space that the decision takes, if it is of a kind that clients can repeat without end.
+std::size_t repeatable_bytes(const MetadataDecision& decision) {
+  constexpr std::size_t kRecordOverheadBytes = 256;
+  std::size_t bytes = 0;
+  for (const MetadataRecord& record : decision) {
+    const MetadataType type{protocol::Reader(record).i16()};
+    if (type == MetadataType::kTopic || type == MetadataType::kAcl || type == MetadataType::kQuota ||
+        type == MetadataType::kScramCredential || type == MetadataType::kDelegationToken)
+      bytes += record.size() + kRecordOverheadBytes;
+  }
+  return bytes;
+}
+
 }  // namespace
 
 AppliedMetadata::AppliedMetadata(PartitionRegistry& registry, const Config& broker)
@@ -92,9 +105,17 @@ asio::awaitable<std::string> AppliedMetadata::open_replicas() {
 }
 
 Result<storage::LogPosition> AppliedMetadata::append(const MetadataDecision& decision) {
-  TRY(const storage::Purpose purpose,
-      admit_decision(decision, registry_.stores().metadata_store(), replicas_->backlog_size()));
+  // An operator may need a new ACL or user to free the disk, but a script must not use up the cleaner's space.
+  constexpr std::size_t kFullDiskChangeBytesMax = 256 << 10;
+  HostedStore& store = registry_.stores().metadata_store();
+  TRY(const storage::Purpose purpose, admit_decision(decision, store, replicas_->backlog_size()));
+  std::size_t change_bytes = full_disk_change_bytes_;
+  if (const std::size_t bytes = repeatable_bytes(decision); bytes > 0 && purpose != storage::Purpose::kEssential) {
+    change_bytes = store.has_space_for(storage::Purpose::kProduce) ? 0 : change_bytes + bytes;
+    if (change_bytes > kFullDiskChangeBytesMax) return make_error_code(storage::StorageErrc::disk_full);
+  }
   TRY(const auto end, partition_.append(frame_metadata(decision, MetadataExtent::kUpdate, std::nullopt), purpose));
+  full_disk_change_bytes_ = change_bytes;
   replay_decision(state_, decision);
   if (partition_.needs_compaction()) compact();
   publish(MetadataExtent::kUpdate);

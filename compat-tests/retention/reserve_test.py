@@ -6,7 +6,9 @@ import json
 import shutil
 import time
 import unittest
+from collections.abc import Callable
 
+from braid_compat.client.cleanup import quota_change
 from harness.broker import PATIENCE_SECONDS, PROGRAM, TEST_DEFAULTS, BraidProcess, eventually, run
 from harness.cluster_admin import Admin
 from harness.disks import BATCH, MIB, STORAGE_ERROR, fill, small_disk, until_refused
@@ -95,14 +97,30 @@ class Reserve(SmallVolume):
             member, generation, _ = self.client.join(group := next(groups), "", 300_000, 30_000, metadata=b"s" * 6000)
             self.client.sync(group, generation, member, {member: b"a" * 6000})
 
+        self.assert_cleaner_keeps_space(lambda: refusal(join))
+
+    def test_quota_changes_leave_the_cleaner_its_space(self) -> None:
+        self.prepare(64)
+        self.assertEqual(until_refused(self.client, "large"), STORAGE_ERROR)
+        clients = (f"{number}-{'c' * 6000}" for number in itertools.count())
+
+        def set_quota() -> int:
+            entry = quota_change((("client-id", next(clients)),), {"producer_byte_rate": 1e6})
+            return int(self.admin.call("alter_client_quotas", 1, entries=[entry])["entries"][0]["error_code"])
+
+        self.assert_cleaner_keeps_space(set_quota)
+
+    def assert_cleaner_keeps_space(self, write: Callable[[], int]) -> None:
+        """Repeats `write`, which returns an error code, until the full disk refuses it for good."""
         # A refusal can be temporary, while the log releases a part of its reserve.
-        joins, accepted_at = 0, time.monotonic()
-        while joins == 0 or time.monotonic() < accepted_at + 2.5:
-            self.assertLess(time.monotonic(), accepted_at + PATIENCE_SECONDS, "joins continue at first")
-            if refusal(join):
+        writes, accepted_at = 0, time.monotonic()
+        while writes == 0 or time.monotonic() < accepted_at + 2.5:
+            self.assertLess(time.monotonic(), accepted_at + PATIENCE_SECONDS, "the writes continue at first")
+            self.assertLess(writes, 20_000, "the writes are refused in the end")
+            if write():
                 time.sleep(0.05)
             else:
-                joins, accepted_at = joins + 1, time.monotonic()
+                writes, accepted_at = writes + 1, time.monotonic()
         reserve = self.disk / "data/shard-0/reserve"
         self.assertGreater(shutil.disk_usage(self.disk).free + (reserve.stat().st_size if reserve.exists() else 0), 2 * MIB)
         self.delete_and_resume()
