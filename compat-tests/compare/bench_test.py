@@ -210,6 +210,8 @@ class BadInput(BenchTest):
                       "--compression brotli", "--connections 1.5", "--mode latency --acks 0"):
             with self.subTest(words):
                 self.assert_fails(bench(self.port, *words.split()), 2, words.split()[0])
+        for size in ("1.5GiB", "abc", "900TiB"):
+            self.assert_fails(bench(self.port, "--site", "--backlog", size), 2, f"{size} is not a whole number with an optional unit")
 
 
 if __name__ == "__main__":

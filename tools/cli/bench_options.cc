@@ -47,9 +47,19 @@ CLI::Option* add_number(CLI::App& command, const std::string& name, Number& valu
 
 CLI::Option* add_byte_size(CLI::App& command, const std::string& name, std::uint64_t& value, std::uint64_t most,
                            const std::string& help) {
-  CLI::Option* const option = add_number(command, name, value, 1, static_cast<double>(most), help)
-                                  ->type_name("SIZE")
-                                  ->transform(CLI::AsSizeValue(false).description(""));
+  const auto to_bytes = [most](std::string& text) {
+    std::string problem =
+        fmt::format("{} is not a whole number with an optional unit, such as 64KiB or 2GiB, from 1 byte to {}MiB", text,
+                    most / bench::kMiB);
+    try {
+      static_cast<void>(CLI::AsSizeValue(false)(text));  // it converts the text, and reports errors by throwing
+    } catch (const CLI::ValidationError&) {
+      return problem;
+    }
+    return number_between(1, static_cast<double>(most))(text).empty() ? std::string() : problem;
+  };
+  CLI::Option* const option =
+      command.add_option(name, value, help)->type_name("SIZE")->transform({to_bytes, ""})->capture_default_str();
   if (value % bench::kMiB == 0) option->default_str(fmt::format("{}MiB", value / bench::kMiB));
   return option;
 }

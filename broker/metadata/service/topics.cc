@@ -121,8 +121,9 @@ std::optional<TopicOutcome> Topics::capacity_objection(std::int64_t added) const
   const std::int64_t limit = broker_partitions_max(*image->broker);
   if (static_cast<std::int64_t>(image->partition_count) + added <= limit) return std::nullopt;
   warn_once("metadata", "refused to create partitions above max.broker.partitions", {{"limit", std::to_string(limit)}});
-  return topic_error(ErrorCode::kPolicyViolation, "The broker would exceed its limit of " + std::to_string(limit) +
-                                                      " partitions (max.broker.partitions).");
+  return topic_error(ErrorCode::kPolicyViolation,
+                     "The broker would exceed its limit of " + std::to_string(limit) +
+                         " partitions (max.broker.partitions). By default, that limit follows its memory.");
 }
 
 std::optional<TopicOutcome> Topics::name_objection(const std::string& name) const {
