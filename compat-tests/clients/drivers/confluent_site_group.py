@@ -32,8 +32,7 @@ class Member(threading.Thread):
     def _on_assign(self, consumer: Consumer, partitions: list[TopicPartition]) -> None:
         if self.commands.lines and self.commands.is_alive():
             raise RuntimeError("the group was rebalanced during the measurement")
-        consumer.assign(partitions)
-        consumer.pause(partitions)
+        consumer.assign([])  # until the start. librdkafka can lose a resume(), which would leave a partition paused.
         self.partitions = partitions
 
     def _on_revoke(self, _consumer: Consumer, _partitions: list[TopicPartition]) -> None:
@@ -60,7 +59,7 @@ class Member(threading.Thread):
         while self.commands.is_alive():
             if self.commands.lines and not backlog_end:
                 backlog_end = int(self.commands.lines[0][0])
-                self.consumer.resume(self.partitions)
+                self.consumer.assign(self.partitions)
             for message in self.consumer.consume(POLL_RECORDS_MAX, POLL_SECONDS):
                 self._check(message, backlog_end)
         self.consumer.close()
