@@ -346,13 +346,20 @@ class PartitionLayout(BothLayouts, ZeroCopyCase):
 
 
 class CommitLog(BothLayouts, ZeroCopyCase):
+    def spilled_consumer(self):
+        """The clients that use up the memory stall too, and the log names only the first that is spilled. So this may need a new broker."""
+        for _ in range(10):
+            self.start({**SMALL_SOCKETS, "fetch.memory.bytes": MIB})
+            self.fill(SMALL, 600, partitions=2)
+            consumer = self.stall()
+            for _ in range(3):
+                self.enterContext(Client(self.broker.port, receive_buffer_bytes=16 * KIB)).send(fetch_request("filler", 0, 23, wait_ms=60_000, bytes_min=1))
+            if f":{consumer.socket.getsockname()[1]}" in self.broker.logged("moved a slow client's responses")[0]:
+                return consumer
+        self.fail("the consumer that stalled first was never spilled first")
+
     def test_evicted_pages_are_reloaded_for_a_response_whose_list_of_batches_was_spilled(self):
-        self.start({**SMALL_SOCKETS, "fetch.memory.bytes": MIB})
-        self.fill(SMALL, 600, partitions=2)
-        consumer = self.stall()
-        for _ in range(3):
-            self.enterContext(Client(self.broker.port, receive_buffer_bytes=16 * KIB)).send(fetch_request("filler", 0, 23, wait_ms=60_000, bytes_min=1))
-        self.assertIn(f":{consumer.socket.getsockname()[1]}", self.broker.logged("moved a slow client's responses")[0])
+        consumer = self.spilled_consumer()
         self.evict()
         records = fetched(consumer.receive_frame(), "t")[1]
         self.check_batches(records, SMALL, max(400, len(records) // len(SMALL)))

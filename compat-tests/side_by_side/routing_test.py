@@ -20,7 +20,8 @@ from harness.server_process import HOST, TIMEOUT_SECONDS, wait_until
 from harness.wire import frame
 
 OFFSETS = "__consumer_offsets"
-SETTINGS = {"offsets.topic.num.partitions": 1, "offsets.topic.replication.factor": 3}
+# With three replicas, the controller would at once add back the one that a test moves away.
+SETTINGS = {"offsets.topic.num.partitions": 1, "offsets.topic.replication.factor": 2}
 
 
 def produce(client, topic, indexes, **options):
