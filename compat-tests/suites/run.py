@@ -201,7 +201,7 @@ def parse(arguments: list[str]) -> argparse.Namespace:
     if unknown := set(asked.suites) - set(SUITES):
         parser.error(f"no such suite: {', '.join(sorted(unknown))}")
     if asked.publish and not is_standard(asked):
-        parser.error("--publish records only runs without --bootstrap-server, --cluster and a layout other than the hybrid")
+        parser.error("--publish needs the default layout, and excludes --bootstrap-server and --cluster")
     if asked.bootstrap_server:
         if not re.fullmatch(r"[^\s,]+:\d+", asked.bootstrap_server) or asked.cluster or (asked.on, asked.layout) != ("braid", "commitlog"):
             parser.error("--bootstrap-server takes one HOST:PORT, and excludes --on, --cluster and --layout")
