@@ -6,6 +6,10 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/stored_partitions.h"
 #include "protocol/base/check.h"
+#include "protocol/messages/meta_acl.h"
+#include "protocol/messages/meta_delegation_token.h"
+#include "protocol/messages/meta_quota.h"
+#include "protocol/messages/meta_scram_credential.h"
 #include "protocol/messages/meta_topic.h"
 #include "storage/errors.h"
 
@@ -66,16 +70,40 @@ Result<storage::Purpose> admit_decision(const MetadataDecision& decision, Hosted
   return purpose;
 }
 
-/// The disk space that the decision takes, if it is of a kind that clients can repeat without end.
-std::size_t repeatable_bytes(const MetadataDecision& decision) {
-  constexpr std::size_t kRecordOverheadBytes = 256;
-  std::size_t bytes = 0;
-  for (const MetadataRecord& record : decision) {
-    const MetadataType type{protocol::Reader(record).i16()};
-    if (type == MetadataType::kTopic || type == MetadataType::kAcl || type == MetadataType::kQuota ||
-        type == MetadataType::kScramCredential || type == MetadataType::kDelegationToken)
-      bytes += record.size() + kRecordOverheadBytes;
+template <class Record>
+bool is_removal(protocol::Reader& in) {
+  const std::int16_t version = in.i16();
+  protocol::Arena arena;
+  Record record;
+  protocol::check(protocol::decode(in, version, arena, record).has_value(), "a record that was just made is valid");
+  return record.removed;
+}
+
+/// Clients can repeat an addition without end, but each removal needs an earlier addition.
+bool is_addition(const MetadataRecord& record) {
+  protocol::Reader in(record);
+  switch (MetadataType{in.i16()}) {
+    case MetadataType::kTopic:
+      return true;
+    case MetadataType::kAcl:
+      return !is_removal<protocol::MetaAclData>(in);
+    case MetadataType::kQuota:
+      return !is_removal<protocol::MetaQuotaData>(in);
+    case MetadataType::kScramCredential:
+      return !is_removal<protocol::MetaScramCredentialData>(in);
+    case MetadataType::kDelegationToken:
+      return !is_removal<protocol::MetaDelegationTokenData>(in);
+    default:
+      return false;
   }
+}
+
+/// The disk space that the decision takes, or 0 if it adds nothing.
+std::size_t added_bytes(const MetadataDecision& decision) {
+  constexpr std::size_t kRecordOverheadBytes = 256;
+  if (std::ranges::none_of(decision, is_addition)) return 0;
+  std::size_t bytes = 0;
+  for (const MetadataRecord& record : decision) bytes += record.size() + kRecordOverheadBytes;
   return bytes;
 }
 
@@ -105,17 +133,13 @@ asio::awaitable<std::string> AppliedMetadata::open_replicas() {
 }
 
 Result<storage::LogPosition> AppliedMetadata::append(const MetadataDecision& decision) {
-  // An operator may need a new ACL or user to free the disk, but a script must not use up the cleaner's space.
-  constexpr std::size_t kFullDiskChangeBytesMax = 256 << 10;
   HostedStore& store = registry_.stores().metadata_store();
   TRY(const storage::Purpose purpose, admit_decision(decision, store, replicas_->backlog_size()));
-  std::size_t change_bytes = full_disk_change_bytes_;
-  if (const std::size_t bytes = repeatable_bytes(decision); bytes > 0 && purpose != storage::Purpose::kEssential) {
-    change_bytes = store.has_space_for(storage::Purpose::kProduce) ? 0 : change_bytes + bytes;
-    if (change_bytes > kFullDiskChangeBytesMax) return make_error_code(storage::StorageErrc::disk_full);
-  }
+  const std::size_t added = added_bytes(decision);
+  const std::size_t overdrawn = added == 0 || store.has_space_for(storage::Purpose::kProduce) ? 0 : added;
+  if (overdrawn > store.full_disk_allowance()) return make_error_code(storage::StorageErrc::disk_full);
   TRY(const auto end, partition_.append(frame_metadata(decision, MetadataExtent::kUpdate, std::nullopt), purpose));
-  full_disk_change_bytes_ = change_bytes;
+  store.use_full_disk_allowance(overdrawn);
   replay_decision(state_, decision);
   if (partition_.needs_compaction()) compact();
   publish(MetadataExtent::kUpdate);

@@ -106,7 +106,6 @@ class AppliedMetadata {
   Published<Epochs> epochs_{std::make_shared<const Epochs>()};
   std::vector<MetadataListener> listeners_;
   std::string etcd_alarm_;
-  std::size_t full_disk_change_bytes_ = 0;  // of clients' changes, since the disk last had space for records
   protocol::Instant lease_expiry_ = protocol::Instant::max();  // a single broker has no lease
   std::atomic<bool> outdated_{false};
   bool started_ = false;

@@ -61,6 +61,11 @@ class HostedStore {
     return disk_.failed() || log().reserve(std::max(bytes, kSmallWriteBytes), purpose).error() !=
                                  make_error_code(storage::StorageErrc::disk_full);
   }
+  /// The bytes that clients may still add to the metadata until the disk has space for records again. An operator may
+  /// need a new ACL or user after offset commits have used their part, but a script must leave the cleaner its space.
+  std::size_t full_disk_allowance() const { return full_disk_allowance_; }
+  void use_full_disk_allowance(std::size_t bytes) { full_disk_allowance_ -= bytes; }
+  void renew_full_disk_allowance() { full_disk_allowance_ = kFullDiskAllowanceBytes; }
   /// The size of the largest write of records that a full disk has refused since the last call.
   std::size_t take_refused_bytes() { return std::exchange(refused_bytes_, 0); }
   /// Reserves space for a batch that the broker built, and appends it. Fails like reserve(), or with not_leader.
@@ -125,6 +130,8 @@ class HostedStore {
     storage::LogPosition position;  // entries that name it are before it
   };
 
+  static constexpr std::size_t kFullDiskAllowanceBytes = 256 << 10;
+
   void note_refusal(const boost::system::error_code& error, std::size_t bytes, storage::Purpose purpose);
   /// The bookkeeping that a leader's and a follower's appends have in common.
   void note_append(Partition& partition, protocol::ByteView batch, const storage::Appended& appended,
@@ -155,6 +162,7 @@ class HostedStore {
   storage::LogPosition appended_before_waiter_;  // when the first room waiter became the first
   std::size_t room_waiters_ = 0;
   std::size_t refused_bytes_ = 0;
+  std::size_t full_disk_allowance_ = kFullDiskAllowanceBytes;
   bool writer_told_soon_ = false;
   bool failed_ = false;
   DiskQueue disk_;

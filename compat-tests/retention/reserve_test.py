@@ -8,7 +8,7 @@ import time
 import unittest
 from collections.abc import Callable
 
-from braid_compat.client.cleanup import quota_change
+from braid_compat.client.cleanup import quota_change, quota_filter
 from harness.broker import PATIENCE_SECONDS, PROGRAM, TEST_DEFAULTS, BraidProcess, eventually, run
 from harness.cluster_admin import Admin
 from harness.disks import BATCH, MIB, STORAGE_ERROR, fill, small_disk, until_refused
@@ -99,16 +99,36 @@ class Reserve(SmallVolume):
 
         self.assert_cleaner_keeps_space(lambda: refusal(join))
 
+    def set_quota(self, client: str, rate: float | None) -> int:
+        entry = quota_change((("client-id", client),), {"producer_byte_rate": rate})
+        return int(self.admin.call("alter_client_quotas", 1, entries=[entry])["entries"][0]["error_code"])
+
     def test_quota_changes_leave_the_cleaner_its_space(self) -> None:
         self.prepare(64)
         self.assertEqual(until_refused(self.client, "large"), STORAGE_ERROR)
         clients = (f"{number}-{'c' * 6000}" for number in itertools.count())
 
-        def set_quota() -> int:
-            entry = quota_change((("client-id", next(clients)),), {"producer_byte_rate": 1e6})
-            return int(self.admin.call("alter_client_quotas", 1, entries=[entry])["entries"][0]["error_code"])
+        def remove_nothing_and_add() -> int:
+            self.assertEqual({self.set_quota(next(clients), None) for _ in range(20)}, {0})
+            return self.set_quota(next(clients), 1e6)
 
-        self.assert_cleaner_keeps_space(set_quota)
+        self.assert_cleaner_keeps_space(remove_nothing_and_add)
+
+    def test_each_full_disk_takes_some_additions_and_then_only_removals(self) -> None:
+        self.prepare(64)
+        self.assertEqual(self.admin.create("second", 1), 0)
+        for turn, topic in enumerate(("large", "second")):
+            clients = (f"{turn}-{number}-{'c' * 200}" for number in itertools.count())
+            self.assertEqual(until_refused(self.client, topic), STORAGE_ERROR)
+            eventually(lambda: "warnings" in json.loads(get(self.broker, "/readyz")[1]), "the full disk to be noticed")
+            self.commit_until_refused(groups=1)
+            self.assertEqual(self.set_quota(first := next(clients), 1e6), 0, "neither commits nor the earlier full disk count")
+            while not self.set_quota(next(clients), 1e6):
+                pass
+            self.assertEqual(self.set_quota(first, None), 0)
+            self.assertEqual(self.admin.call("describe_client_quotas", 1, **quota_filter((("client-id", first),)))["entries"], [])
+            self.assertEqual(self.admin.delete(topic), 0)
+            eventually(lambda: "warnings" not in json.loads(get(self.broker, "/readyz")[1]), "the space to be noticed")
 
     def assert_cleaner_keeps_space(self, write: Callable[[], int]) -> None:
         """Repeats `write`, which returns an error code, until the full disk refuses it for good."""

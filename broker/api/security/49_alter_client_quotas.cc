@@ -58,8 +58,9 @@ ApiError validate_operations(const Request::EntryData& entry, const QuotaEntity&
   return {};
 }
 
-/// Appends one outcome per entry.
-MetadataDecision plan(const Request& request, protocol::Arena& arena, std::vector<ApiError>& outcomes) {
+/// Appends one outcome per entry. Removing a quota that does not exist writes nothing.
+MetadataDecision plan(const Request& request, const QuotaSet& quotas, protocol::Arena& arena,
+                      std::vector<ApiError>& outcomes) {
   MetadataDecision records;
   std::set<QuotaEntity> entities;
   for (const auto& entry : request.entries) {
@@ -69,7 +70,7 @@ MetadataDecision plan(const Request& request, protocol::Arena& arena, std::vecto
     if (status.ok() && !entities.insert(entity).second) status = invalid_security_request("The entity is repeated.");
     if (!status.ok() || request.validate_only) continue;
     for (const auto& operation : entry.ops)
-      if (const auto kind = find_quota_kind(operation.key))
+      if (const auto kind = find_quota_kind(operation.key); kind && (!operation.remove || quotas.limit(entity, *kind)))
         records.push_back(
             record_of_quota(entity, *kind, operation.remove ? std::nullopt : std::optional(operation.value)));
   }
@@ -82,7 +83,7 @@ boost::asio::awaitable<void> alter(Node& node, std::unique_ptr<KeptRequest<Reque
   const DecideMetadata decide = [&] {
     outcomes.clear();
     protocol::Arena arena;
-    return plan(request->message, arena, outcomes);
+    return plan(request->message, *node.metadata.state().image()->security->quotas, arena, outcomes);
   };
   ApiError status = admit_security_request(request->client, AclOperation::kAlterConfigs, entries.size());
   if (status.ok()) status = co_await commit_security_change(node, decide);
