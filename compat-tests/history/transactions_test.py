@@ -77,8 +77,10 @@ class Transactions(unittest.TestCase):
     @unittest.skipUnless(os.environ.get("BRAID_FULL"), "security/cluster_test.py covers a transaction without faults")
     def test_the_rules_hold_between_brokers_that_log_in_and_have_only_cluster_action(self):
         cluster = self.enterContext(Cluster(brokers=3, settings=SETTINGS | SECURED))
-        cluster.brokers[1].await_ready()
-        self.assertEqual(call(cluster.brokers[1].port, "create_acls", 3, {"creations": [CLUSTER_ACTION]})["results"][0]["error_code"], 0)
+        # A broker that lacks ClusterAction may be unready, so the ACL comes first.
+        eventually(lambda: call(cluster.brokers[1].port, "create_acls", 3, {"creations": [CLUSTER_ACTION]})["results"][0]["error_code"] == 0, "the ACL")
+        for broker in cluster.brokers.values():
+            broker.await_ready()
         self.judge_failovers(cluster, min(KILLS, 20))
 
     def judge_failovers(self, cluster, kills):
