@@ -26,6 +26,7 @@ PAGE = arguments.ROOT / "docs/internals/benchmark_results.md"
 USUAL_LOOPBACK = "TCP on loopback used cubic"  # The page's introduction says so, and a section only notes another algorithm.
 CATCH_UP = "throughput --catch-up --mib 512 --cases"
 SITE_CLIENTS = "site --seconds 1.5 --cases librdkafka,idempotent,java,franz-go,sync-commit,async-commit,copier"
+# Clusters are measured without Kafka: three of its nodes cannot keep up on two cores, so their figures would show a backlog.
 SECTIONS: Mapping[str, Sequence[str]] = {
     "cores": ["lane --cases cpu --seconds 1 --mib 128", "broker durable durable-batches --partitions 128", "lane --cases restart --mib 128",
               "throughput --directories 50 --seconds 2.5"],
@@ -39,13 +40,13 @@ SECTIONS: Mapping[str, Sequence[str]] = {
     "schedule": ["schedule --cases lateness,burst", "schedule --cases waiting,failover,idle"],
     "tiering": ["tiering --cases write --seconds 10 --bucket-in /dev/shm", "tiering --cases replay --mib 1024", "tiering --cases idle --seconds 10",
                 "tiering --cases replica --bucket-in /dev/shm"],
-    "clusters": ["cluster throughput failover --partitions 128,1024 --failover-partitions 100 --seconds 1.5 --warm-up 0.5 --bytes 256MiB --jvm-warm-up 45",
+    "clusters": ["cluster throughput failover --only braid --partitions 128,1024 --failover-partitions 100 --seconds 1.5 --warm-up 0.5 --bytes 256MiB",
                  "cluster paused --only braid --seconds 2 --warm-up 0.5",
                  "cluster idle failover --only braid --failover-partitions 10000 --seconds 3"],
     "simulation": ["simulation"],
-    "cluster-events": ["cluster events --volume cloud --warm-up 20"],
+    "cluster-events": ["cluster events --only braid --volume cloud --warm-up 20"],
     "site": [f"{SITE_CLIENTS},single,pipelined,reused --brokers 1", "site --cases neighbour,partitions --brokers 1 --latencies 0.7 --no-kafka",
-             f"{SITE_CLIENTS} --brokers 3 --no-kafka"],  # three Kafka nodes cannot keep up on two cores, so their figures would show a backlog
+             f"{SITE_CLIENTS} --brokers 3 --no-kafka"],
 }
 WITHOUT_SINGLE_KAFKA = ("cores", "startup", "tags", "schedule", "tiering", "clusters", "simulation", "cluster-events", "site")
 
