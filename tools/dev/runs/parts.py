@@ -25,7 +25,7 @@ PROGRAMS_OF_SCRIPTS = {"crashes/kill_test.py": {"BRAID_STORE_LOAD": str(RELEASE 
                        "tiering/object_store_test.py": {"BRAID_UNIT_TESTS": str(RELEASE / "broker/broker_test")}}
 FUZZ_SECONDS = os.environ.get("BRAID_FUZZ_SECONDS", "600")
 SUITES = ("librdkafka", "librdkafka-848", "franz-go", "kafka-go", "node-rdkafka", "rust-rdkafka", "kafka-tools", "kafka-applications")
-OTHER_SUITES = ("partition layout suites", "cluster applications")
+OTHER_SUITES = (*(f"partition layout suites, {name}" for name in SUITES), "cluster applications")
 LONG_SOAK = "two hours of faults"
 # Unit tests that start no thread, so ThreadSanitizer has nothing to find in them.
 SINGLE_THREADED = re.compile(r"(wire|records|messages|recode|replication|rebalance|cleaner|inspect)_test\."
@@ -243,7 +243,7 @@ ROTATION = {
                                          os.environ.get("BRAID_FULL_MIXES", "300"))),
     **{f"fuzz {target}": long_fuzzing(target) for target in fuzz.TARGETS},
     **{f"suite {name}": suites(f"tests of {name} itself", name) for name in SUITES},
-    "partition layout suites": suites("partition layout: the clients' own suites", "--layout", "partition"),
+    **{f"partition layout suites, {name}": suites(f"partition layout: tests of {name} itself", name, "--layout", "partition") for name in SUITES},
     "cluster applications": suites("exactly-once applications on three brokers, partition layout", "kafka-applications", "--cluster", "--layout", "partition"),
     "asan tests": registered_tests("tests of the asan build", preset="asan"),
     "tsan tests": registered_tests("tests of the tsan build", preset="tsan"),
