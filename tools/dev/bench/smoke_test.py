@@ -59,10 +59,11 @@ class Smoke(unittest.TestCase):
         self.require_site_clients()
         text = self.published(*ON_VOLUMES)
         self.assertIn("Each broker has its own **modelled disk**", text)
-        for row in ("the broker returns: disk reads, operations", "a broker is added: in sync after, s", "log per partition: durable bulk writes, MiB/s"):
-            self.assertRegex(text, rf"\| {row}( †)? \| [\d,.]+ \| [\d,.]+ \|")
-        for brokers in ("1 broker", "3 brokers"):
-            self.assertIn(f"| {brokers} at 0.7 ms | Braid | Kafka | extra disk latencies |", text)
+        for row in ("the broker returns: disk reads, operations", "a broker is added: in sync after, s"):
+            self.assertRegex(text, rf"\| {row}( †)? \| [\d,.]+ \|\n")
+        self.assertRegex(text, r"\| log per partition: durable bulk writes, MiB/s( †)? \| [\d,.]+ \| [\d,.]+ \|")
+        self.assertIn("| 1 broker at 0.7 ms | Braid | Kafka | extra disk latencies |\n", text)
+        self.assertIn("| 3 brokers at 0.7 ms | Braid |\n", text)
 
     @unittest.skipIf(missing_requirement(), missing_requirement())
     def test_json_of_site(self):
