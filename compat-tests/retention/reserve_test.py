@@ -8,6 +8,7 @@ import time
 import unittest
 from collections.abc import Callable
 
+from authorization.access_calls import acl, acl_filter
 from braid_compat.client.cleanup import quota_change, quota_filter
 from harness.broker import PATIENCE_SECONDS, PROGRAM, TEST_DEFAULTS, BraidProcess, eventually, run
 from harness.cluster_admin import Admin
@@ -16,18 +17,26 @@ from harness.group_calls import GroupClient, refusal
 from harness.http_pages import ON, get, http_port
 from harness.records_on_the_wire import delete_records, produce, record_batch
 from harness.releases import released_program
+from harness.schema_client import first_error
+from harness.secure_broker import AUTHORIZER, SASL
 from harness.server_process import HOST, reserve_port
 from harness.transaction_calls import Producer, Session
+from security.token_client import SECRET, TokenClient
 
 LAST_RELEASE_WITHOUT_SHARES = "b689b7fa"  # 0.5.0
 COORDINATOR_NOT_AVAILABLE, TOPIC = 15, 2
 
 
 class SmallVolume(unittest.TestCase):
-    def prepare(self, size_mib: int, program: str = PROGRAM) -> None:
+    def prepare(self, size_mib: int, program: str = PROGRAM, has_logins: bool = False) -> None:
         self.disk, self.port, self.commits = self.enterContext(small_disk(size_mib)), reserve_port(), 0
         settings = {**TEST_DEFAULTS, **ON, "log.dirs": self.disk / "data", "listeners": f"PLAINTEXT://{HOST}:{self.port}", "log.retention.ms": -1,
                     "group.initial.rebalance.delay.ms": 0}
+        if has_logins:
+            self.login_port = reserve_port()
+            settings |= {**AUTHORIZER, "super.users": "User:ANONYMOUS", "delegation.token.secret.key": SECRET,
+                         "sasl.enabled.mechanisms": "PLAIN", "sasl.jaas.config": SASL["sasl.jaas.config"],
+                         "listeners": f"PLAINTEXT://{HOST}:{self.port},SASL_PLAINTEXT://{HOST}:{self.login_port}"}
         self.broker = BraidProcess(self.enterContext(small_disk(16)) / "broker", settings)  # its log needs space
         self.addCleanup(self.broker.kill)
         self.admin = Admin(self.port)
@@ -129,6 +138,26 @@ class Reserve(SmallVolume):
             self.assertEqual(self.admin.call("describe_client_quotas", 1, **quota_filter((("client-id", first),)))["entries"], [])
             self.assertEqual(self.admin.delete(topic), 0)
             eventually(lambda: "warnings" not in json.loads(get(self.broker, "/readyz")[1]), "the space to be noticed")
+
+    def test_a_used_up_allowance_refuses_configured_topics_but_not_revocations(self) -> None:
+        self.prepare(64, has_logins=True)
+        alice = self.enterContext(TokenClient(self.login_port))
+        self.assertEqual(alice.log_in("PLAIN").error, 0)
+        user = {"name": "u" * 100, "mechanism": 1}  # each removal is larger than the quota that no longer fits
+        credential = {**user, "iterations": 4096, "salt": b"salt", "salted_password": bytes(32)}
+        self.assertEqual(first_error(token := alice.call("create_delegation_token", 3)), 0)
+        self.assertEqual(first_error(self.admin.call("create_acls", 3, creations=[acl("u" * 100, "Read Topic", "kept")])), 0)
+        self.assertEqual(first_error(self.admin.call("alter_user_scram_credentials", 0, upsertions=[credential])), 0)
+        self.assertEqual(until_refused(self.client, "large"), STORAGE_ERROR)
+        eventually(lambda: "warnings" in json.loads(get(self.broker, "/readyz")[1]), "the full disk to be noticed")
+        self.commit_until_refused(groups=1)
+        self.assertEqual(self.admin.create("early", 1, configs={"retention.ms": 1 << 40}), 0)
+        self.assertEqual(next(filter(None, (self.set_quota("c", 1e6) for _ in range(5000))), 0), STORAGE_ERROR)
+        self.assertEqual(self.admin.create("late", 1, configs={"retention.ms": 1 << 40}), STORAGE_ERROR)
+        (deleted,) = self.admin.call("delete_acls", 3, filters=[acl_filter()])["filter_results"]
+        self.assertEqual((deleted["error_code"], len(deleted["matching_acls"])), (0, 1))
+        self.assertEqual(first_error(self.admin.call("alter_user_scram_credentials", 0, deletions=[user])), 0)
+        self.assertEqual(first_error(alice.call("expire_delegation_token", 2, hmac=token["hmac"], expiry_time_period_ms=-1)), 0)
 
     def assert_cleaner_keeps_space(self, write: Callable[[], int]) -> None:
         """Repeats `write`, which returns an error code, until the full disk refuses it for good."""
