@@ -46,6 +46,10 @@ class References(html.parser.HTMLParser):
             elif name == "style":
                 self.loaded += STYLE_URL.findall(value)
 
+    def handle_data(self, data: str) -> None:
+        if self.cdata_elem == "style":
+            self.loaded += STYLE_URL.findall(data)
+
 
 def source_name(path: str) -> str:
     return re.sub(r"\.html$", ".md", re.sub(r"(^|/)index\.html$", r"\1README.md", path))

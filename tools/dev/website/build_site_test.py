@@ -51,11 +51,13 @@ class Build(unittest.TestCase):
 
     def test_broken_links_and_other_hosts_fail_the_build(self):
         problems = self.build("[a](gone.md) [b](../README.md#gone) [c](#gone) [d](../broker/gone.cc) ![e](gone.png) ![f](https://other.example/f.png)\n\n"
-                              '<script src="//other.example/g.js"></script>\n\n<p style="background: url(https://other.example/h.png)"></p>')
+                              '<script src="//other.example/g.js"></script>\n\n<p style="background: url(https://other.example/h.png)"></p>\n\n'
+                              '<style>@import "//other.example/i.css";</style>')
         self.assertCountEqual([each.removeprefix("docs/page.md: ") for each in problems], [
             "README.md has no heading #gone", "docs/page.md has no heading #gone",
             *(f"the link to {path} leads nowhere" for path in ("docs/gone.md", "broker/gone.cc", "docs/gone.png")),
-            *(f"{url} would be loaded from another host" for url in ("https://other.example/f.png", "//other.example/g.js", "https://other.example/h.png"))])
+            *(f"{url} would be loaded from another host" for url in ("https://other.example/f.png", "//other.example/g.js", "https://other.example/h.png",
+                                                                    "//other.example/i.css"))])
         self.assertFalse(self.site.exists())
 
     def test_it_replaces_no_other_folder(self):
