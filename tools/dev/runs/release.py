@@ -17,7 +17,7 @@ from typing import Any
 import full
 import version_places
 from builds import ROOT, build
-from harness.revision import program_revision
+from harness.revision import SOURCES, program_revision
 from outcomes import close, say
 from pool import interruptible
 from release_plan import RELEASES, STAGES, Plan, git, releases, wall_seconds
@@ -41,7 +41,8 @@ def summary(plan: Plan) -> dict[str, Any]:
             "files_to_set": list(version_places.edits(ROOT, plan.previous, plan.version)),
             "steps": [{"stage": step.stage, "command": step.command, "reason": step.reason, "seconds": step.seconds, "guessed": step.is_guess}
                       for step in steps],
-            "by_hand": [] if is_finished else plan.by_hand, "deferred": [step.command for step in plan.deferred], "last_commands": last,
+            "by_hand": [] if is_finished else plan.by_hand, "to_review": [] if is_finished else plan.to_review,
+            "deferred": [step.command for step in plan.deferred], "last_commands": last,
             "stage_seconds": stages, "seconds": sum(stages.values()) + sum(last.values()), "builds": sorted({step.part.preset for step in steps})}
 
 
@@ -54,13 +55,13 @@ def as_text(left: dict[str, Any]) -> str:
         if steps := [step for step in left["steps"] if step["stage"] == stage]:
             lines += ["", f"{stage}: {len(steps)} due, about {duration(seconds)}"]
             lines += [f"{'?' * step['guessed'] + duration(step['seconds']):>13}  {step['command']:46}  {step['reason']}" for step in steps]
-    for title, items in (("by hand", left["by_hand"]), ("deferred", left["deferred"]), ("last", left["last_commands"])):
+    for title, items in (("by hand", left["by_hand"]), ("to review", left["to_review"]), ("deferred", left["deferred"]), ("last", left["last_commands"])):
         lines += ["", f"{title}:", *(f"  {item}" for item in items)] if items else []
     if left["finished"]:
         return "\n".join([*lines, "", "The release is finished. Nothing was tagged or pushed; this publishes it:",
                           f"  git tag v{version} {git('log', '-1', '--format=%h', '--', RELEASES)} && git push origin HEAD v{version}"])
     builds = f", plus the builds ({', '.join(left['builds'])})" if left["builds"] else ""
-    return "\n".join([*lines, "", f"About {duration(left['seconds'])} are left{builds}. Tests overlap, and ? marks a guess."])
+    return "\n".join([*lines, "", f"About {duration(left['seconds'])} are left{builds}. A step's time is the sum of its tests, which overlap; ? marks a guess."])
 
 
 def commit(subject: str, body: str, texts: dict[str, str]) -> None:
@@ -97,11 +98,15 @@ def run_steps(plan: Plan) -> None:
 
 
 def finish(plan: Plan) -> None:
+    tested = git("rev-parse", "--short=12", "HEAD")
     for command in LAST_COMMANDS:
         if subprocess.run([ROOT / "dev", command], stdout=sys.stderr, check=False).returncode != 0:
             say(f"./dev {command} failed")
             return
-    row = [plan.version, git("rev-parse", "--short=12", "HEAD"), "; ".join(step.command.split('"')[1] for step in plan.deferred)]
+    if git("rev-parse", "--short=12", "HEAD") != tested or not is_committed("finish the release"):
+        say("the tree changed during the last commands; run the release again")
+        return
+    row = [plan.version, tested, "; ".join(step.command.split('"')[1] for step in plan.deferred)]
     commit(f"Release {plan.version}", "Its tests have passed, and the next release needs newer results than this commit's.",
            {RELEASES: (ROOT / RELEASES).read_text() + "\t".join(row).rstrip() + "\n"})
 
@@ -117,6 +122,9 @@ def advance(plan: Plan, defers_rotation: bool) -> None:
         say("commit the version in CMakeLists.txt first")
         return
     if plan.steps:
+        if changes := git("status", "--porcelain", "--", *SOURCES):
+            say(f"commit the changes to the sources first, because a result counts only for a commit:\n{changes}")
+            return
         say(as_text(summary(plan)))
         run_steps(plan)
         plan = Plan(plan.version, plan.previous, defers_rotation)
@@ -131,16 +139,19 @@ def main(arguments: Sequence[str]) -> int:
     parser.add_argument("version", metavar="VERSION", help="such as 1.2.0")
     parser.add_argument("--plan", action="store_true", help="change nothing; only show what is left, and about how long it takes")
     parser.add_argument("--defer-rotation", action="store_true",
-                        help="leave out the rotation, except the suites, the long soak and parts that have failed; releases.tsv records what was left out")
+                        help="leave out the rotation, except the suites, the long soak and parts that have failed since the previous release; "
+                             "releases.tsv records what was left out")
     parser.add_argument("--format", choices=("text", "json"), default="text")
     options = parser.parse_args(arguments)
     version = options.version
-    previous = next((each for each in reversed(releases()) if each != version), version)
-    if not re.fullmatch(version_places.NUMBER, version) or [*map(int, version.split("."))] <= [*map(int, previous.split("."))]:
-        parser.error(f"VERSION must be three numbers, and later than {previous}")
-    if version in releases() and not options.plan:
-        say(f"{version} is already released")
     try:
+        previous = next((each for each in reversed(releases()) if each != version), version)
+        if not re.fullmatch(version_places.NUMBER, version) or [*map(int, version.split("."))] <= [*map(int, previous.split("."))]:
+            parser.error(f"VERSION must be three numbers, and later than {previous}")
+        if (current := version_places.current(ROOT)) not in (version, *releases()):
+            parser.error(f"the release of {current} is not finished. To give it another version, which repeats all tests, revert the commit that set it")
+        if version in releases() and not options.plan:
+            say(f"{version} is already released")
         if not options.plan and version not in releases():
             advance(Plan(version, previous, options.defer_rotation), options.defer_rotation)
         left = summary(Plan(version, previous, options.defer_rotation))

@@ -17,6 +17,8 @@ RELEASES = "tools/dev/runs/releases.tsv"
 PICTURE = "docs/images/explorer.png"
 # New figures come last, because tests fail until the pages that quote them are updated.
 TESTS, SUITES, ROTATION, FIGURES = STAGES = ("tests", "suites", "rotation", "figures")
+TESTED = {parts.LONG_SOAK: parts.ROTATION[parts.LONG_SOAK], **parts.FULL}  # on the version's commit, or later
+BROKER_SOURCES = ("broker", "protocol", "storage", ":!*_test.*", ":!*.md")
 PUBLISHED = "published: "  # begins the title of a part that measures figures
 FIGURE_BLOCK = re.compile(r"<!-- [\w ]+ \./dev ([^:]+): begin -->(.*?)<!-- [^:]+: end -->", re.DOTALL)
 NAMED_COMMIT = re.compile(r"\b(?:commit|revision) ([0-9a-f]{7,40})\b|\| ([0-9a-f]{12})\+? \|$", re.MULTILINE)
@@ -30,8 +32,8 @@ def git(*arguments: str) -> str:
 
 
 def releases() -> dict[str, str]:
-    """The commit of each finished release, oldest first."""
-    return {line.split("\t")[0]: line.split("\t")[1] for line in (ROOT / RELEASES).read_text().splitlines()[1:]}
+    """The commit of each finished release, oldest first. A row that is not committed may be left from an interruption."""
+    return {line.split("\t")[0]: line.split("\t")[1] for line in git("show", f"HEAD:{RELEASES}").splitlines()[1:]}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -82,6 +84,7 @@ class Plan:
         self.deferred = [step for step in due if defers_rotation and step.stage == ROTATION and not self.has_failed(step.part)]
         self.steps = [step for step in due if step not in self.deferred]
         self.by_hand = list(self.edits_by_hand())
+        self.to_review = list(self.limits_of_passes())
 
     def has_failed(self, part: Part) -> bool:
         row = self.rows.get(part.title)
@@ -90,7 +93,11 @@ class Plan:
     def objection_to_result(self, part: Part, period: Period) -> str:
         if not (row := self.rows.get(part.title)):
             return "it has no result"
-        return period.objection([row.commit]) or (f"its result is: {row.result}" if "failed" in row.result or "passed" not in row.result else "")
+        if objection := period.objection([row.commit]):
+            return objection
+        if "failed" in row.result or "passed" not in row.result:
+            return f"its result is: {row.result}"
+        return "it ran with uncommitted changes to the sources" if row.commit.endswith("+") else ""
 
     def step(self, stage: str, command: str, part: Part, reason: str) -> Step:
         row = self.rows.get(part.title)
@@ -102,7 +109,7 @@ class Plan:
         return (self.step(stage, f'./dev full "{name}"', part, self.objection_to_result(part, period)) for name, part in chosen.items())
 
     def tests(self) -> Iterator[Step]:
-        return self.steps_of(TESTS, {parts.LONG_SOAK: parts.ROTATION[parts.LONG_SOAK], **parts.FULL}, self.since_version)
+        return self.steps_of(TESTS, TESTED, self.since_version)
 
     def suites(self) -> Iterator[Step]:
         """One run serves both a suite's row in results.tsv and the table in compatibility.md."""
@@ -144,6 +151,15 @@ class Plan:
         part = parts.with_new_seeds(parts.lasting(20, parts.script(f"{PUBLISHED}the explorer's picture", "explorer/screenshot.py")))
         is_renewed = self.version_commit and git("diff", "--name-only", self.version_commit, "--", PICTURE)
         yield self.step(FIGURES, "compat-tests/explorer/screenshot.py", part, "" if is_renewed else f"{PICTURE} shows an earlier version")
+
+    def limits_of_passes(self) -> Iterator[str]:
+        """These do not hold up a release, because only a reader can judge them."""
+        passes = {name: self.rows[part.title] for name, part in TESTED.items() if not self.objection_to_result(part, self.since_version)}
+        yield from (f"{name}: {row.result}" for name, row in passes.items() if "not run" in row.result)
+        if passes and (fix := git("log", "-1", "--format=%h", "--abbrev=12", f"{self.version_commit}..HEAD", "--", *BROKER_SOURCES)):
+            since_fix = Period(fix, git("rev-list", f"{fix}^..HEAD").split())
+            if earlier := [name for name, row in passes.items() if since_fix.objection([row.commit])]:
+                yield f"{fix} changed the program after these passed; repeat those that it can affect: {'; '.join(earlier)}"
 
     def edits_by_hand(self) -> Iterator[str]:
         for path, page in self.pages.items():

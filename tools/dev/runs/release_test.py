@@ -112,6 +112,35 @@ class Release(unittest.TestCase):
         self.assertEqual(self.release(1, "1.1.0")[1], [])
         self.assertEqual(self.git("status", "--porcelain"), "M docs/soak.md")
 
+    def start_version(self):
+        self.write(version_places.edits(self.root, "1.0.0", "1.1.0"))
+        return self.commit()
+
+    def test_a_pass_with_uncommitted_sources_does_not_count(self):
+        self.write({"tools/dev/runs/results.tsv": f"{results_file.HEADER}unit\tpassed\t{self.start_version()}+\t600\n"})
+        reasons = {step["command"]: step["reason"] for step in self.release(0, "1.1.0", "--plan")[0]["steps"]}
+        self.assertIn("uncommitted", reasons.get('./dev full "unit"', ""))
+        self.write({"storage/edited.cc": ""})
+        self.assertEqual(self.release(1, "1.1.0")[1], [])
+        self.assertIn("commit the changes to the sources", self.log)
+
+    def test_only_a_committed_row_finishes_a_release(self):
+        self.write({release_plan.RELEASES: f"header\n1.0.0\t{self.old}\n1.1.0\t{self.start_version()}\n"})
+        self.assertFalse(self.release(0, "1.1.0", "--plan")[0]["finished"])
+
+    def test_another_version_is_refused_while_one_is_unfinished(self):
+        self.start_version()
+        for version in ("1.0.1", "1.2.0"):
+            self.assertEqual(self.release(2, version), (None, []))
+            self.assertIn("1.1.0 is not finished", self.log)
+
+    def test_the_plan_names_passes_that_skipped_tests_or_precede_a_fix(self):
+        self.write({"tools/dev/runs/results.tsv": f"{results_file.HEADER}unit\t1 passed, 400 not run\t{self.start_version()}\t600\n"})
+        self.assertEqual(self.release(0, "1.1.0", "--plan")[0]["to_review"], ["unit: 1 passed, 400 not run"])
+        self.write({"storage/fix.cc": ""})
+        fix = self.commit()
+        self.assertRegex(self.release(0, "1.1.0", "--plan")[0]["to_review"][-1], f"{fix} changed the program.*: unit$")
+
     def test_it_resumes_and_finishes_only_when_nothing_is_old_or_has_failed(self):
         self.write({"build/fail_unit": "", "build/fail_fuzz": "", "build/hang_bench_publish_tls": "", "build/hang_conformance_publish": ""})
         process = self.start("1.1.0")
