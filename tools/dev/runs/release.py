@@ -61,7 +61,7 @@ def as_text(left: dict[str, Any]) -> str:
         return "\n".join([*lines, "", "The release is finished. Nothing was tagged or pushed; this publishes it:",
                           f"  git tag v{version} {git('log', '-1', '--format=%h', '--', RELEASES)} && git push origin HEAD v{version}"])
     builds = f", plus the builds ({', '.join(left['builds'])})" if left["builds"] else ""
-    return "\n".join([*lines, "", f"About {duration(left['seconds'])} are left{builds}. A step's time is the sum of its tests, which overlap; ? marks a guess."])
+    return "\n".join([*lines, "", f"About {duration(left['seconds'])} are left{builds}. A step's time adds up its overlapping tests; ? marks a guess."])
 
 
 def commit(subject: str, body: str, texts: dict[str, str]) -> None:
