@@ -7,6 +7,7 @@
 
 #include "protocol/base/check.h"
 #include "protocol/base/crc32c.h"
+#include "storage/commitlog/maintenance/chore_order.h"
 #include "storage/commitlog/maintenance/file_end.h"
 #include "storage/commitlog/state/slice_map.h"
 #include "storage/errors.h"
@@ -140,51 +141,66 @@ std::unique_ptr<Chore> CommitLogBackground::next_chore(Instant now) {
   mark_idle(now);
   dead_files_.step(checkpoints_.freed_may_go());
   queue_formats_.step();
-  std::unique_ptr<Chore> chore = choose_chore();
+  std::unique_ptr<Chore> chore = first_chore(chore_facts(), [this](ChoreKind kind) { return make_chore(kind); });
   running_chore_ = chore.get();
   return chore;
 }
 
-std::unique_ptr<StoreChore> CommitLogBackground::choose_chore() {
-  // On a full disk only what gives space comes before the next try.
-  const bool may_grow = !retry_at_ || now_ >= *retry_at_;
-  std::unique_ptr<StoreChore> chore;
-  // It may take long until a large file is gone: appends go on meanwhile. After a full disk, space comes first.
-  const bool allocates = !allocates_concurrently() && (!queue_write_out_.is_overloaded() || retry_at_);
-  if (allocates && !retry_at_ && blocks_.is_short()) chore = allocation_chore();
-  if (!chore) chore = dead_files_.next_chore(checkpoints_.freed_may_go(), !may_grow);
-  // A log in reused files allocates nothing, so it is another write that finds the disk full.
-  if (!chore && (retry_at_ || shard_.progress.waits_for_space())) chore = blocks_.shrink_pool_chore();
-  if (!chore) chore = removal_chore();
-  if (!chore) chore = queue_trim_.next_chore(shard_.progress.synced());
-  if (!chore) chore = queue_formats_.removal_chore();
-  // Dead files wait for it, and on a full disk blocks can be prepared only when they are gone.
-  const bool awaits_checkpoint =
-      dead_files_.needs_checkpoint(checkpoints_.freed_may_go()) || (retry_at_ && checkpoints_.is_encoding());
-  if (!chore && may_grow && awaits_checkpoint) chore = checkpoint_chore();
-  if (!chore && may_grow && allocates) chore = allocation_chore();
-  if (!chore && !shard_.progress.waits_for_space())
-    chore = space_reserve_.next_chore(reserved_log_bytes(), blocks_.volume(), now_);
-  if (!chore && may_grow) chore = slice_map_chore();
-  // Under sustained load queue write-out may never pause, and recovery time must stay bounded.
-  if (!chore && may_grow && is_concurrent_ && checkpoints_.is_overdue()) chore = checkpoint_chore();
-  // For the same reason, a conversion gets a turn after each write-out.
-  if (!chore && may_grow && std::exchange(wrote_queues_last_, false) && !queue_write_out_.is_overloaded())
-    chore = queue_formats_.next_chore(now_);
-  if (!chore && may_grow) {
-    chore = queue_write_out_.next_chore();
-    wrote_queues_last_ = chore != nullptr;
+bool CommitLogBackground::is_backing_off() const { return retry_at_ && now_ < *retry_at_; }
+
+std::uint32_t CommitLogBackground::chore_facts() const {
+  using namespace chore_fact;
+  const auto fact = [](ChoreFacts bit, bool holds) { return holds ? bit : 0; };
+  return fact(kWasFull, retry_at_.has_value()) | fact(kBackingOff, is_backing_off()) |
+         fact(kLogWaitsForSpace, shard_.progress.waits_for_space()) | fact(kBlocksShort, blocks_.is_short()) |
+         fact(kAllocatorThread, allocates_concurrently()) | fact(kQueuesOverloaded, queue_write_out_.is_overloaded()) |
+         fact(kWroteQueuesLast, wrote_queues_last_) |
+         fact(kFilesAwaitCheckpoint, dead_files_.needs_checkpoint(checkpoints_.freed_may_go())) |
+         fact(kCheckpointEncoding, checkpoints_.is_encoding()) |
+         fact(kCheckpointOverdue, is_concurrent_ && checkpoints_.is_overdue());
+}
+
+std::unique_ptr<StoreChore> CommitLogBackground::make_chore(ChoreKind kind) {
+  switch (kind) {
+    case ChoreKind::kAllocateBlocks:
+      return allocation_chore();
+    case ChoreKind::kRemoveDeadFile:
+      return dead_files_.next_chore(checkpoints_.freed_may_go(), is_backing_off());
+    case ChoreKind::kShrinkPool:
+      return blocks_.shrink_pool_chore();
+    case ChoreKind::kRemoveQueues:
+      return removal_chore();
+    case ChoreKind::kTrimQueues:
+      return queue_trim_.next_chore(shard_.progress.synced());
+    case ChoreKind::kRemoveQueueFormats:
+      return queue_formats_.removal_chore();
+    case ChoreKind::kCheckpoint:
+      return checkpoint_chore();
+    case ChoreKind::kSpaceReserve:
+      return space_reserve_.next_chore(reserved_log_bytes(), blocks_.volume(), now_);
+    case ChoreKind::kSliceMap:
+      return slice_map_chore();
+    case ChoreKind::kConvertQueues:
+      wrote_queues_last_ = false;
+      return queue_formats_.next_chore(now_);
+    case ChoreKind::kWriteQueues: {
+      auto chore = queue_write_out_.next_chore();
+      wrote_queues_last_ = chore != nullptr;
+      return chore;
+    }
+    case ChoreKind::kCheckQueues:
+      return queue_repair_.check_chore();
+    case ChoreKind::kBackfillTags: {
+      auto chore = tag_backfill_.next_chore();
+      if (chore) checkpoints_.note_unlogged_change();  // the checkpoint holds the entries that are in memory
+      return chore;
+    }
+    case ChoreKind::kRebuildQueues:
+      return queue_repair_.rebuild_chore();
+    case ChoreKind::kSliceDigests:
+      return slice_digests_.next_chore();
   }
-  if (!chore) chore = queue_repair_.check_chore();
-  if (!chore) {
-    chore = tag_backfill_.next_chore();
-    if (chore) checkpoints_.note_unlogged_change();  // the checkpoint holds the entries that are in memory
-  }
-  if (!chore && may_grow) chore = checkpoint_chore();
-  if (!chore && may_grow) chore = queue_repair_.rebuild_chore();
-  if (!chore && may_grow) chore = queue_formats_.next_chore(now_);
-  if (!chore && may_grow) chore = slice_digests_.next_chore();
-  return chore;
+  return nullptr;
 }
 
 void CommitLogBackground::roll() {

@@ -17,8 +17,10 @@
 
 namespace braid::storage {
 
-/// The writer and the maintenance of a CommitLogStore. Each maintenance class decides when it has a task, and this
-/// class decides which task runs next. The threads are those of BackgroundWork; the other methods belong to the lane.
+enum class ChoreKind : std::uint8_t;
+
+/// The writer and the maintenance of a CommitLogStore. Each maintenance class decides when it has a task, and
+/// chore_order.h which task runs next. The threads are those of BackgroundWork; the other methods belong to the lane.
 class CommitLogBackground final : public BackgroundWork, private ConcurrentWork {
  public:
   /// The shard must outlive this object. Takes the freed files and the unchecked queues out of `recovered`.
@@ -76,7 +78,10 @@ class CommitLogBackground final : public BackgroundWork, private ConcurrentWork 
   std::int64_t reserved_log_bytes() const;
   std::unique_ptr<StoreChore> allocation_chore();
 
-  std::unique_ptr<StoreChore> choose_chore();
+  bool is_backing_off() const;
+  std::uint32_t chore_facts() const;
+  /// Null if this kind has nothing to do.
+  std::unique_ptr<StoreChore> make_chore(ChoreKind kind);
   std::unique_ptr<StoreChore> removal_chore();
   std::unique_ptr<StoreChore> slice_map_chore();
   std::unique_ptr<StoreChore> checkpoint_chore();
