@@ -3,6 +3,7 @@
 #include "broker/partition/partition_errc.h"
 #include "protocol/base/errc.h"
 #include "protocol/records/batch_errc.h"
+#include "storage/env/write_back_error.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
@@ -133,6 +134,7 @@ ErrorCode to_kafka(const boost::system::error_code& error) {
   if (error.category() == protocol::batch_errc_category()) return of_batch(static_cast<BatchErrc>(error.value()));
   if (error.category() == partition_errc_category()) return of_partition(static_cast<PartitionErrc>(error.value()));
   if (error.category() == storage::storage_category()) return of_storage(static_cast<StorageErrc>(error.value()));
+  if (error.category() == storage::write_back_category()) return ErrorCode::kKafkaStorageError;
   const bool of_a_file =
       error.category() == boost::system::system_category() || error.category() == boost::system::generic_category();
   return of_a_file ? ErrorCode::kKafkaStorageError : ErrorCode::kUnknownServerError;

@@ -5,10 +5,12 @@
 #include <boost/asio/error.hpp>
 
 #include <boost/system/errc.hpp>
+#include <cerrno>
 
 #include "broker/partition/partition_errc.h"
 #include "protocol/base/errc.h"
 #include "protocol/records/batch_errc.h"
+#include "storage/env/write_back_error.h"
 
 namespace braid::broker::error_map_test {
 namespace {
@@ -29,6 +31,7 @@ TEST_P(ErrorMap, GivesKafkasCode) { EXPECT_EQ(static_cast<int>(to_kafka(GetParam
 INSTANTIATE_TEST_SUITE_P(
     Codes, ErrorMap,
     testing::Values(MapCase{"success", {}, 0}, MapCase{"a_disk", make_error_code(boost::system::errc::io_error), 56},
+                    MapCase{"write_back", {ENOSPC, storage::write_back_category()}, 56},
                     MapCase{"stranger", boost::asio::error::eof, -1}, MapCase{"truncated", Errc::truncated, 42},
                     MapCase{"malformed", Errc::malformed, 42}, MapCase{"too_large", Errc::too_large, 42},
                     MapCase{"unsupported_version", Errc::unsupported_version, 35},

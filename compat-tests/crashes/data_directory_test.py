@@ -1,5 +1,6 @@
 """Data directories as operators leave them: over quota, on a full btrfs, moved, linked, or touched by root."""
 
+import contextlib
 import json
 import os
 import pathlib
@@ -93,6 +94,15 @@ class DataDirectory(unittest.TestCase):
                 self.assertEqual(produce(client, "t", 0).error, STORAGE_ERROR)
                 faults.end("over-quota")
                 eventually(lambda: produce(client, "t", 0).offset == 3, "produce to resume")
+
+    def test_a_write_back_that_finds_no_space_is_logged_as_such_and_is_fatal(self):
+        with Faults() as faults, Broker({**self.settings, "storage.layout": "partition"}, environment=faults.environment) as broker:
+            faults.begin("write-back-finds-no-space")
+            with contextlib.suppress(OSError, AssertionError):  # the broker may exit before it responds
+                create_topic(broker.port, "t", partitions=1)
+            self.assertRegex(broker.logged("sync_file_range failed")[0], "error .*No space left on device during write-back.*errno=28")
+            self.assertEqual(broker.wait(), 1)
+            self.assertNotIn("Input/output error", broker.log())
 
     @commit_log_only
     def test_a_moved_log_refuses_the_start_and_a_link_to_it_works(self):

@@ -2,6 +2,7 @@
 // link, of that name in the directory BRAID_TEST_FAULTS.
 #include <dlfcn.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <sched.h>
 #include <stdlib.h>
@@ -15,6 +16,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <filesystem>
 #include <map>
@@ -70,6 +72,17 @@ void throttle(int descriptor, const iovec* pieces, int count, long mib_per_secon
   ppoll(nullptr, 0, &wait, nullptr);
 }
 
+/// Counts the holes that were punched inside a file. The thread that punches the one with the number
+/// "wait-after-holes" creates "holes-are-waiting", and waits until the fault ends.
+void note_hole(int descriptor, off_t at) {
+  static std::atomic<long> count = 0;
+  if (struct stat status{}; fstat(descriptor, &status) != 0 || at >= status.st_size) return;
+  if (++count != number_of("wait-after-holes")) return;
+  std::error_code ignored;  // the test then waits in vain
+  std::filesystem::create_directory(path_of("holes-are-waiting"), ignored);
+  while (number_of("wait-after-holes") > 0) poll(nullptr, 0, 1);
+}
+
 template <class Function>
 Function next(const char* name) {
   return reinterpret_cast<Function>(dlsym(RTLD_NEXT, name));
@@ -90,6 +103,11 @@ extern "C" int fdatasync(int descriptor) {
   if (const long delay_ms = number_of("sync-milliseconds")) poll(nullptr, 0, static_cast<int>(delay_ms));
   if (has("syncs-skipped")) return 0;
   return has("syncs-fail") ? fail(EIO) : real(descriptor);
+}
+
+extern "C" int sync_file_range(int descriptor, off64_t at, off64_t bytes, unsigned flags) {
+  static const auto real = next<int (*)(int, off64_t, off64_t, unsigned)>("sync_file_range");
+  return has("write-back-finds-no-space") && !is_spared(descriptor) ? fail(ENOSPC) : real(descriptor, at, bytes, flags);
 }
 
 extern "C" ssize_t pwritev(int descriptor, const iovec* pieces, int count, off_t at) {
@@ -113,7 +131,10 @@ extern "C" int fallocate(int descriptor, int mode, off_t at, off_t bytes) {
   static const auto real = next<int (*)(int, int, off_t, off_t)>("fallocate");
   if (struct stat status{}; mode == 0 && has("fallocate-reserves-nothing") && fstat(descriptor, &status) == 0)
     return status.st_size >= at + bytes ? 0 : ftruncate(descriptor, at + bytes);  // as on ZFS
-  return has("over-quota") && !is_spared(descriptor) ? fail(EDQUOT) : real(descriptor, mode, at, bytes);
+  if (has("over-quota") && !is_spared(descriptor)) return fail(EDQUOT);
+  const int result = real(descriptor, mode, at, bytes);
+  if (result == 0 && (mode & FALLOC_FL_PUNCH_HOLE) != 0) note_hole(descriptor, at);
+  return result;
 }
 
 extern "C" void* mmap(void* address, size_t bytes, int protection, int flags, int descriptor, off_t at) noexcept {

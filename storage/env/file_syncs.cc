@@ -1,6 +1,5 @@
 #include "storage/env/file_syncs.h"
 
-#include <cerrno>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -9,6 +8,7 @@
 
 #include "storage/env/io_admission.h"
 #include "storage/env/io_scheduler.h"
+#include "storage/env/write_back_error.h"
 
 namespace braid::storage {
 namespace {
@@ -23,8 +23,7 @@ Result<void> sync_each_path(const FileSystem& files, const PathSet& paths, const
   for (const std::string& path : paths) {
     if (count++ % kFsyncsPerPermit == 0) permit.emplace(files.scheduler(), kIoOperationBytes);
     const Result<void> synced = sync(path);
-    if (is_disk_full(synced)) return file_error(EIO);
-    if (synced.has_error() && !is_missing(synced.error())) return synced;
+    if (synced.has_error() && !is_missing(synced.error())) return write_back_error(synced.error());
   }
   return protocol::ok();
 }

@@ -9,7 +9,7 @@
 
 /// Makes many files durable without syncfs, which would also wait for the data of other programs. These functions keep
 /// one file open at a time, and are paced by the file system's scheduler. They skip paths that no longer exist.
-/// After a failure nothing is known about the files, so a full disk is reported as EIO, which callers do not retry.
+/// After a failure nothing is known about the files, so a full disk is reported as a write_back_error().
 /// See docs/internals/decisions/disk_scheduling.md.
 namespace braid::storage {
 

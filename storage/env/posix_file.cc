@@ -14,6 +14,7 @@
 #include "protocol/base/check.h"
 #include "storage/env/posix_paced_reads.h"
 #include "storage/env/read_progress.h"
+#include "storage/env/write_back_error.h"
 #include "storage/limits.h"
 
 namespace braid::storage {
@@ -84,8 +85,7 @@ Result<void> PosixFile::write_back(FileRange range) {
     return protocol::ok();
   // Some sandboxes lack the call. The next fsync then writes the pages.
   if (errno == ENOSYS || errno == EPERM || errno == EINVAL) return protocol::ok();
-  // The call has consumed an error that may concern earlier writes, so it must not look like one that can be retried.
-  return file_error(is_disk_full(file_error(errno)) ? EIO : errno);
+  return write_back_error(file_error(errno));
 }
 
 // Without a wait flag the call does not consume a write-back error. If it is refused, the fsync writes the pages.

@@ -109,8 +109,13 @@ TEST_F(SyncTrackerTest, AFailedSyncLeavesNoDirectoryMarkedAsDurable) {
 
 TEST_F(SyncTrackerTest, AFullDiskInAnFsyncIsNotAnErrorToRetry) {
   put_text(tracker_, "c/f", 0, "1");
-  disk_.plan({.operation = Operation::kSync, .error = ENOSPC});
-  EXPECT_EQ(tracker_.sync_changes().error(), file_error(EIO));
+  for (const int error : {ENOSPC, EDQUOT}) {
+    disk_.plan({.operation = Operation::kSync, .error = error});
+    const Result<void> synced = tracker_.sync_changes();
+    EXPECT_FALSE(is_disk_full(synced));
+    EXPECT_EQ(synced.error().value(), error);
+    EXPECT_EQ(synced.error().message(), file_error(error).message() + " during write-back");
+  }
 }
 
 TEST_F(SyncTrackerTest, SyncTreeMakesEveryFileAndNameDurable) {
