@@ -112,6 +112,8 @@ std::optional<PartitionTotals> verify_partitions(FileSystem& files, const std::s
   std::optional<PartitionTotals> totals;
   with_recovered_store(files, shard, out, [&](const PartitionStore& store, const PartitionReport& report) {
     report_files(report.repairs, shard, out);
+    for (const FileFinding& index : report.reindexed)
+      out.note(path_in(shard, index.path) + ": " + index.text + "; the next start rebuilds it");
     for (const FileFinding& tail : report.discarded)
       out.note(path_in(shard, tail.path) + ": " + tail.text +
                "; this is what the next start would do, unless a write is in progress");

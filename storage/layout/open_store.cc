@@ -28,8 +28,9 @@ Result<OpenedStore> open_partitions(FileSystem& files, const StoreOptions& optio
   for (const FileFinding& finding : found.lost) report.findings.push_back(finding.path + ": " + finding.text);
   for (const FileFinding& finding : found.discarded)
     report.findings.push_back(finding.path + ": " + finding.text + "; discarded");
-  for (const FileFinding& finding : found.repairs)
-    report.findings.push_back(finding.path + ": " + finding.text + "; rebuilt");
+  for (const auto* const list : {&found.repairs, &found.reindexed})
+    for (const FileFinding& finding : *list)
+      report.findings.push_back(finding.path + ": " + finding.text + "; rebuilt");
   report.findings.resize(std::min(report.findings.size(), kRecoveryFindingsMax));
   if (!found.errors.empty()) report.error = found.errors.front().path + ": " + found.errors.front().text;
   if (found.errors.size() > 1) report.error += " (`braid inspect verify` lists more problems)";

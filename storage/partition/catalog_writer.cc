@@ -2,14 +2,27 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdint>
 #include <utility>
 
+#include "protocol/base/check.h"
 #include "storage/env/file_syncs.h"
 #include "storage/env/io_scheduler.h"
 #include "storage/partition/limits.h"
 #include "storage/partition/partition_directory.h"
 
 namespace braid::storage {
+namespace {
+
+/// Recovery rebuilds the indexes of a segment if one is shorter than the catalog says. An index that is not fsynced can
+/// have the right length and the wrong content after a power loss, so its entry gets a length that no file has.
+void mark_unsynced_indexes(CatalogEntry& entry, const SegmentList& segments) {
+  protocol::check(entry.segments.size() <= segments.size(), "a partition only gains segments during its commit");
+  for (std::size_t i = 0; i < entry.segments.size(); ++i)
+    if (!segments[i]->has_synced_indexes()) entry.segments[i].offset_entries = INT32_MAX;
+}
+
+}  // namespace
 
 Result<void> CatalogWriter::apply(std::span<const PartitionChange> changes, bool create_files) {
   const std::lock_guard commit_lock(commit_mutex_);
@@ -116,7 +129,7 @@ Result<void> CatalogWriter::commit(const Logs& logs) {
     const std::shared_ptr<const SegmentList> list = log->segments();
     segments.insert(segments.end(), list->begin(), list->end());
   }
-  // Indexes must not take the space that deletions need. Recovery rebuilds one that is shorter than the catalog says.
+  // Indexes must not take the space that deletions need.
   constexpr std::int64_t kIndexBlocksBytes = 2 * 4096;
   const auto has_space_for = [this](std::size_t count) {
     return budget_.has_space(static_cast<std::int64_t>(count) * kIndexBlocksBytes - budget_.headroom_bytes() / 2);
@@ -128,13 +141,16 @@ Result<void> CatalogWriter::commit(const Logs& logs) {
     TRY_DO(segments[indexed]->flush());
     TRY_DO(budget_.measure());
   }
-  if (indexed < segments.size()) {
+  const bool postpones_indexes = indexed < segments.size();
+  if (postpones_indexes) {
     const auto sync_log = [&](std::size_t i) { return segments[indexed + i]->sync_log(); };
     TRY_DO(pool_.run(segments.size() - indexed, sync_log, kCheckpointThreads));
     segments.resize(indexed);
     for (const auto& log : logs) mark_changed(log);
   }
   TRY_DO(sync(segments, logs.size()));
+  for (std::size_t i = 0; postpones_indexes && i < logs.size(); ++i)
+    mark_unsynced_indexes(entries[i], *logs[i]->segments());
   return catalog_.commit(entries);
 }
 

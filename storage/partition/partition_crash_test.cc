@@ -98,6 +98,7 @@ class PowerLossRun {
     const auto opened = PartitionStore::open(disk, small_partition_options(), report);
     if (!report.errors.empty()) return report.errors[0].path + ": " + report.errors[0].text;
     if (!report.repairs.empty()) return report.repairs[0].path + ": " + report.repairs[0].text;
+    if (!report.reindexed.empty()) return report.reindexed[0].path + ": " + report.reindexed[0].text;
     if (opened.has_error()) return opened.error().message();
     PartitionStore& store = **opened;
     std::set<StoreModel::Key> keys;

@@ -125,7 +125,7 @@ class DirectoryRecovery {
     if (result.has_error()) return result.error();
     if (rebuild_) TRY_DO(segment->reindex());
     if (result->reindexed && known.bytes > 0)
-      report_.repairs.push_back({path, "an index of the segment is missing or incomplete"});
+      report_.reindexed.push_back({path, "an index of the segment is missing or incomplete"});
     if (result->truncated_bytes > 0)
       report_.discarded.push_back(
           {path, std::to_string(result->truncated_bytes) + " bytes from offset " +
@@ -239,7 +239,8 @@ Result<void> delete_unlisted(FileSystem& files, const std::vector<DirectoryEntry
 }
 
 void merge(const PartitionReport& part, PartitionReport& whole) {
-  for (const auto list : {&PartitionReport::errors, &PartitionReport::repairs, &PartitionReport::discarded})
+  for (const auto list :
+       {&PartitionReport::errors, &PartitionReport::repairs, &PartitionReport::reindexed, &PartitionReport::discarded})
     (whole.*list).insert((whole.*list).end(), (part.*list).begin(), (part.*list).end());
   whole.scanned_bytes += part.scanned_bytes;
 }

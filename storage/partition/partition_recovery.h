@@ -14,7 +14,8 @@ namespace braid::storage {
 /// What opening a partition store found.
 struct PartitionReport {
   std::vector<FileFinding> errors;     // why the store cannot be opened
-  std::vector<FileFinding> repairs;    // derived files that were rebuilt
+  std::vector<FileFinding> repairs;    // damaged files that were replaced
+  std::vector<FileFinding> reindexed;  // not damage, because a full disk postpones the writing of indexes
   std::vector<FileFinding> discarded;  // what does not continue a log; whole batches are set aside
   std::vector<FileFinding> lost;       // see pad_lost_segments()
   std::int64_t scanned_bytes = 0;      // valid batches beyond the recovery points

@@ -293,7 +293,7 @@ TEST_F(PartitionStoreTest, CorruptionBelowTheRecoveryPointLosesOnlyThatBatch) {
   put_text(files, kFirstLog, 500, "rot");
   expect_ok(files.remove_file("orders-0/00000000000000000000.index"));
   expect_ok(open());
-  EXPECT_EQ(report.repairs.size(), 1U);
+  EXPECT_EQ(report.reindexed.size(), 1U);
   EXPECT_EQ(read().error(), make_error_code(StorageErrc::corrupt));
   EXPECT_EQ(read(2)->batches.size(), 6U);
 }

@@ -94,6 +94,8 @@ class Segment {
   Result<void> sync_log();
   /// As sync_log, and also the indexes.
   Result<void> sync();
+  /// Whether all index entries are durable. No sync() may be running.
+  bool has_synced_indexes() { return offsets_.is_synced() && times_.is_synced(); }
   /// Writes the buffered index entries to their files.
   Result<void> flush();
   /// Sends the records to the disk and waits; see write_back_file(). A failure counts as one of sync_log().

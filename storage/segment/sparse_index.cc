@@ -99,6 +99,11 @@ Result<void> SparseIndex::sync() {
   return file->sync();
 }
 
+bool SparseIndex::is_synced() {
+  const std::lock_guard lock(mutex_);
+  return buffer_.empty() && !unsynced_;
+}
+
 Result<void> SparseIndex::truncate(std::int32_t count) {
   const std::lock_guard lock(mutex_);
   const auto kept = static_cast<std::size_t>(count);

@@ -49,6 +49,8 @@ class SparseIndex {
   Result<void> write_back();
   /// Fsyncs the file if it has changed.
   Result<void> sync();
+  /// Whether the file holds all entries, and has not changed since sync() last began.
+  bool is_synced();
   /// Keeps the first `count` entries. Creates the file if it is missing.
   Result<void> truncate(std::int32_t count);
   /// Removes entries that the file holds beyond the known ones. Fails if it is missing or holds too few.

@@ -75,8 +75,9 @@ class PartitionSubject final : public StoreSubject {
     store_.reset();
     PartitionReport report;
     store_ = PartitionStore::open(files_, small_partition_options(), report).value();
-    protocol::check(report.repairs.empty() && report.discarded.empty() && report.scanned_bytes == 0,
-                    "a clean shutdown leaves nothing to recover");
+    protocol::check(
+        report.repairs.empty() && report.reindexed.empty() && report.discarded.empty() && report.scanned_bytes == 0,
+        "a clean shutdown leaves nothing to recover");
   }
 
   MemoryFileSystem files_;
