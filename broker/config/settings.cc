@@ -121,6 +121,7 @@ StorageSettings storage_settings(const Config& config, ConfigProblems& problems)
   storage.log_dirs = log_dirs(config, problems);
   storage.file_bytes = config.integer("commitlog.file.bytes");
   storage.tail_bytes = config.integer("commitlog.tail.bytes");
+  storage.queue_copy_files_max = static_cast<std::size_t>(config.integer("consumequeue.copy.files.max"));
   storage.flush_interval = duration(config.integer("flush.interval.ms"));
   storage.flush_bytes = config.integer("flush.bytes");
   if (storage.file_bytes % kBlockBytes != 0)

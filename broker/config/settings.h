@@ -40,6 +40,7 @@ struct StorageSettings {
   std::chrono::milliseconds flush_interval{};
   std::int64_t flush_bytes = 0;
   storage::Layout layout = storage::Layout::kCommitLog;
+  std::size_t queue_copy_files_max = 0;
 };
 
 /// Where monitoring is served. Immutable.

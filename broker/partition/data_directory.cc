@@ -24,6 +24,7 @@ storage::CommitLogOptions options_from(const StorageSettings& settings) {
   options.new_store.unsynced_bytes_max = settings.flush_bytes;
   options.tail_bytes = settings.tail_bytes;
   options.queue_round_bytes = resource_plan().queue_round_bytes;
+  options.queue_copy_files_max = settings.queue_copy_files_max;
   options.bounds = {settings.flush_interval, settings.flush_bytes};
   return options;
 }

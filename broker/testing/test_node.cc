@@ -40,7 +40,8 @@ StorageSettings small_storage(const Config& config) {
           .tail_bytes = given_or("commitlog.tail.bytes", 1 << 20),
           .flush_interval = std::chrono::milliseconds(500),
           .flush_bytes = 1 << 20,
-          .layout = storage::layout_named(file_format_of(config))};
+          .layout = storage::layout_named(file_format_of(config)),
+          .queue_copy_files_max = static_cast<std::size_t>(given_or("consumequeue.copy.files.max", 0))};
 }
 
 StoreParts open_metadata_store(OpenedDirectories& opened) {

@@ -43,7 +43,7 @@ class OwnSyncs(unittest.TestCase):
 
     def test_the_write_out_of_a_queue(self):
         batch = record_batch(records=50_000, value=b"", compressed=True)
-        with self.watched({"storage.layout": "commitlog", "consumequeue.format": "rocketmq"}) as (broker, client):
+        with self.watched({"storage.layout": "commitlog", "consumequeue.format": "rocketmq", "consumequeue.copy.files.max": 0}) as (broker, client):
             create_topic(broker.port, "t", 1)
             for _ in range(36):  # a round begins after 32 MiB of units
                 self.assertEqual(produce(client, "t", 0, batch=batch).error, 0)

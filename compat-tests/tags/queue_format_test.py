@@ -21,7 +21,7 @@ class WithQueueFiles(WithSource):
         return sorted(path.name for path in (self.shard / "consumequeue" / topic).glob("0*") if path.is_dir())
 
     def flush_queues(self):
-        """A broker keeps short queues in its checkpoint. A rebuild writes them to their files."""
+        """A broker reads short queues from its memory and its checkpoint. After a rebuild, it reads them from their files."""
         self.stop()
         self.assertEqual(run("inspect", "rebuild", self.data).returncode, 0)
         self.start()
@@ -119,6 +119,30 @@ class Formats(WithQueueFiles):
         listed = run("inspect", "consumequeue", self.shard / "consumequeue/orders/0.compact", "--format", "json")
         self.assertEqual([(row["index"], row["count"]) for row in map(json.loads, listed.stdout.splitlines())], [(1000 * n, 1000) for n in range(110)])
         self.verify()
+
+
+@unittest.skipUnless(LAYOUT == "commitlog", "only the CommitLog has ConsumeQueues")
+class ShortQueues(WithQueueFiles):
+    def sizes(self):
+        folder = self.shard / "consumequeue"
+        return {str(path.parent.relative_to(folder)): path.stat().st_size for path in folder.glob("*/*/0*")}
+
+    def test_a_record_gets_its_unit_on_an_idle_broker_and_at_a_clean_stop(self):
+        create_topic(self.broker.port, "greetings", 2)
+        self.assertEqual(produce(self.client, "greetings", 1).error, 0)
+        eventually(lambda: self.sizes() == {"greetings/1": 20}, "the queue's file")
+        for partition in (0, 1):
+            self.assertEqual(produce(self.client, "greetings", partition).error, 0)
+        self.verify()
+        self.assertEqual(self.sizes(), {"greetings/0": 20, "greetings/1": 40})
+        self.assertIn("in shard-0/consumequeue/greetings/1/00000000000000000000 at 20\n", run("inspect", "where", self.data, "greetings", "1", "1").stdout)
+
+    def test_a_directory_spends_a_thousand_files_and_a_test_broker_none(self):
+        create_topic(self.broker.port, "many", 1100, [("flush.mode", "async")])
+        self.assertEqual({produce(self.client, "many", partition).error for partition in range(1100)}, {0})
+        self.stop()
+        self.assertEqual(len(self.sizes()), 999, "the topic's id takes a file too")
+        self.assertIn("consumequeue.copy.files.max\t0\t", run("serve", "--dev", "--print-config").stdout)
 
 
 @unittest.skipUnless(LAYOUT == "partition", "the key acts on the CommitLog")

@@ -91,6 +91,7 @@ Result<void> CommitLogBackground::close() {
   if (checkpoints_.stored() != shard_.tail.end())
     return protocol::ok();  // no room for a checkpoint: the next open scans
   const Result<void> released = blocks_.give_back();
+  if (released.has_value()) queue_copies_.close();
   return is_disk_full(released) ? protocol::ok() : released;
 }
 
@@ -106,6 +107,7 @@ void CommitLogBackground::appended(const ShardPartition& partition, const EntryH
   if (shard_.geometry.place_in_file(header.position) == kSuperblockBytes) dead_files_.look_again();
   queue_write_out_.grown(partition, waiting_before, header.count);
   queue_formats_.resized(partition);
+  queue_copies_.changed(partition);
 }
 
 // An earlier run may have left unused units in the files.
@@ -140,7 +142,7 @@ std::unique_ptr<Chore> CommitLogBackground::next_chore(Instant now) {
   blocks_.observe(now);
   mark_idle(now);
   dead_files_.step(checkpoints_.freed_may_go());
-  queue_formats_.step();
+  if (queue_formats_.step()) queue_copies_.changed();
   std::unique_ptr<Chore> chore = first_chore(chore_facts(), [this](ChoreKind kind) { return make_chore(kind); });
   running_chore_ = chore.get();
   return chore;
@@ -173,7 +175,7 @@ std::unique_ptr<StoreChore> CommitLogBackground::make_chore(ChoreKind kind) {
     case ChoreKind::kTrimQueues:
       return queue_trim_.next_chore(shard_.progress.synced());
     case ChoreKind::kRemoveQueueFormats:
-      return queue_formats_.removal_chore();
+      return invalidating_copies(queue_formats_.removal_chore());
     case ChoreKind::kCheckpoint:
       return checkpoint_chore();
     case ChoreKind::kSpaceReserve:
@@ -191,16 +193,25 @@ std::unique_ptr<StoreChore> CommitLogBackground::make_chore(ChoreKind kind) {
     case ChoreKind::kCheckQueues:
       return queue_repair_.check_chore();
     case ChoreKind::kBackfillTags: {
-      auto chore = tag_backfill_.next_chore();
+      auto chore = invalidating_copies(tag_backfill_.next_chore());
       if (chore) checkpoints_.note_unlogged_change();  // the checkpoint holds the entries that are in memory
       return chore;
     }
     case ChoreKind::kRebuildQueues:
-      return queue_repair_.rebuild_chore();
+      return invalidating_copies(queue_repair_.rebuild_chore());
     case ChoreKind::kSliceDigests:
       return slice_digests_.next_chore();
+    case ChoreKind::kCopyQueues:
+      return queue_copies_.next_chore(now_);
+    case ChoreKind::kReleaseQueueCopies:
+      return queue_copies_.release_chore();
   }
   return nullptr;
+}
+
+std::unique_ptr<StoreChore> CommitLogBackground::invalidating_copies(std::unique_ptr<StoreChore> chore) {
+  if (chore) queue_copies_.invalidate();
+  return chore;
 }
 
 void CommitLogBackground::roll() {

@@ -7,6 +7,7 @@
 
 #include "storage/commitlog/maintenance/checkpointer.h"
 #include "storage/commitlog/maintenance/dead_files.h"
+#include "storage/commitlog/maintenance/queue_copies.h"
 #include "storage/commitlog/maintenance/queue_repair.h"
 #include "storage/commitlog/maintenance/queue_trim.h"
 #include "storage/commitlog/maintenance/slice_digests.h"
@@ -38,8 +39,12 @@ class CommitLogBackground final : public BackgroundWork, private ConcurrentWork 
   void start_moved(const ShardPartition& partition, Offset from, bool had_files, LogPosition entry_end) {
     queue_trim_.trimmed(partition, from, had_files, entry_end);
     queue_formats_.resized(partition);
+    queue_copies_.changed(partition);
   }
-  void records_died() { dead_files_.look_again(); }
+  void records_died() {
+    dead_files_.look_again();
+    queue_copies_.changed();
+  }
   /// Some of the partition's records have been moved to segments, so its queue may begin far into a file.
   void note_relocated(PartitionId partition);
 
@@ -82,6 +87,7 @@ class CommitLogBackground final : public BackgroundWork, private ConcurrentWork 
   std::uint32_t chore_facts() const;
   /// Null if this kind has nothing to do.
   std::unique_ptr<StoreChore> make_chore(ChoreKind kind);
+  std::unique_ptr<StoreChore> invalidating_copies(std::unique_ptr<StoreChore> chore);
   std::unique_ptr<StoreChore> removal_chore();
   std::unique_ptr<StoreChore> slice_map_chore();
   std::unique_ptr<StoreChore> checkpoint_chore();
@@ -100,6 +106,7 @@ class CommitLogBackground final : public BackgroundWork, private ConcurrentWork 
                               shard_.progress};
   DeadFiles dead_files_;
   QueueTrim queue_trim_{shard_.queues, shard_.state};
+  QueueCopies queue_copies_{shard_};
   SliceDigests slice_digests_{shard_};
   Checkpointer checkpoints_;
   bool is_concurrent_ = false;

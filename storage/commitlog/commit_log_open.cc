@@ -141,6 +141,9 @@ Result<std::unique_ptr<CommitLogStore>> CommitLogStore::try_open(FileSystem& fil
   TRY(const DiskSpace space, files.space());
   options.queue_round_bytes =
       std::min(options.queue_round_bytes, static_cast<std::size_t>(VolumeSizes(space).queue_round_bytes_max()));
+  if (space.total_bytes > 0)
+    options.queue_copy_files_max =
+        std::min<std::uint64_t>(options.queue_copy_files_max, space.total_bytes / kVolumeBytesPerQueueCopy);
   std::unique_ptr<CommitLogStore> store(new CommitLogStore(files, options, identity, std::move(lock), recovered));
   TRY_DO(store->shard_.tail.start(recovered.report.end, recovered.last_block));
   TRY_DO(store->background_.start(now));

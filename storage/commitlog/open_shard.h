@@ -23,7 +23,8 @@ struct CommitLogOptions {
   bool from_log_only = false;  // build everything derived anew
   bool raises_epochs = true;   // after a torn tail; in a cluster only the metadata raises epochs
   std::size_t open_queue_files_max = kOpenQueueFilesMax;
-  std::int64_t reserve_bytes_min = 0;  // of the reserve file, however small the log is
+  std::size_t queue_copy_files_max = 0;  // consumequeue.copy.files.max
+  std::int64_t reserve_bytes_min = 0;    // of the reserve file, however small the log is
 
   // Sizes that tests make small.
   std::int64_t slab_bytes = kSlabBytes;

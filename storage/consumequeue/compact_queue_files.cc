@@ -50,6 +50,10 @@ Result<void> CompactQueueFiles::write(const QueueName& name, const QueueWrite& u
   return protocol::ok();
 }
 
+protocol::Bytes CompactQueueFiles::encode_file(const QueueName& name, const QueueWrite& units) {
+  return encode_compact_runs(units, units.first, units.end, compact_file_id(name.topic_id, name.queue, units.first), 0);
+}
+
 Result<void> CompactQueueFiles::write_in_one_file(const QueueName& name, const QueueWrite& units, Offset first,
                                                   Offset end) {
   const std::string file_path = path(name, first);

@@ -29,6 +29,8 @@ class CompactQueueFiles {
 
   /// Replaces everything from `units.first` on. The topic's directory must exist.
   Result<void> write(const QueueName& name, const QueueWrite& units);
+  /// The content of a file that holds only these units, which must lie in one file.
+  static protocol::Bytes encode_file(const QueueName& name, const QueueWrite& units);
   /// Visits the entries of [from, end), cut to that range, which must lie below the written end. Fails with corrupt at
   /// the first offset without a valid entry.
   Result<void> for_each(const QueueName& name, Offset from, Offset end, const Visitor& visit);

@@ -71,10 +71,30 @@ Result<void> fill_up(File& file, std::uint64_t at, MutableBytes buffer, bool omi
   return protocol::ok();
 }
 
+protocol::Bytes encode_unit_file(const QueueWrite& units) {
+  const auto filler_bytes = static_cast<std::size_t>(place_of(units.first.value).at_bytes);
+  protocol::Bytes bytes(filler_bytes + static_cast<std::size_t>(units.end.value - units.first.value) * kQueueUnitBytes);
+  for (std::size_t at = 0; at < filler_bytes; at += kQueueUnitBytes)
+    encode(kFillerUnit, MutableBytes(bytes).subspan(at).first<kQueueUnitBytes>());
+  RunEncoder(units).encode(MutableBytes(bytes).subspan(filler_bytes));
+  return bytes;
+}
+
+/// Writes from the first byte that differs.
+Result<void> update_content(File& file, ByteView content) {
+  protocol::Bytes stored(content.size() + 1);
+  TRY(const std::size_t read, file.read(0, stored));
+  if (read > content.size()) TRY_DO(file.truncate(content.size()));
+  const auto same =
+      static_cast<std::size_t>(std::ranges::mismatch(content, ByteView(stored).first(read)).in1 - content.begin());
+  return same == content.size() ? protocol::ok() : file.write(same, content.subspan(same));
+}
+
 }  // namespace
 
 ConsumeQueueFiles::ConsumeQueueFiles(FileSystem& files, OpenFiles& open_files, std::string directory)
-    : files_(files),
+    : untracked_(files),
+      files_(files),
       open_files_(open_files),
       directory_(std::move(directory)),
       topics_(files_, directory_),
@@ -94,6 +114,43 @@ Result<void> ConsumeQueueFiles::write(const QueueName& name, const QueueWrite& u
   return write_times(name, units);
 }
 
+Result<void> ConsumeQueueFiles::write_copy(const QueueName& name, const QueueWrite& units) {
+  const std::int64_t file_number = place_of(units.first.value).file_number;
+  check(units.first < units.end && units.end <= file_end(file_number), "a copy is one file");
+  // A later write() must sync the id and the directories that are made here.
+  files_.distrust(queue_directory(name));
+  tracked_topics_.erase(std::string(name.topic));
+  owned_topic_.clear();
+  TRY(const std::optional<TopicId> owner, topics_.id_of(name.topic));
+  if (owner != name.topic_id) {
+    TRY_DO(remove_topic(name.topic));
+    TRY_DO(TopicDirectories(untracked_, directory_).make(name.topic, name.topic_id));
+  }
+  const bool is_compact = name.format == QueueFormat::kCompact;
+  const std::string path = is_compact ? compact_.path(name, units.first) : unit_path(name, file_number);
+  TRY(const std::unique_ptr<File> file, open_to_write(untracked_, name, path));
+  return update_content(*file, is_compact ? CompactQueueFiles::encode_file(name, units) : encode_unit_file(units));
+}
+
+Result<void> ConsumeQueueFiles::clear_copy(const QueueName& name) {
+  const auto entries = files_.list(queue_directory(name));
+  if (entries.has_error()) return is_missing(entries.error()) ? protocol::ok() : entries.error();
+  for (const DirectoryEntry& entry : *entries)
+    if (!entry.name.ends_with(kStagedSuffix)) TRY_DO(remove_file(queue_directory(name) + "/" + entry.name));
+  return protocol::ok();
+}
+
+Result<void> ConsumeQueueFiles::remove_copy(const QueueName& name) {
+  TRY_DO(clear_copy(name));
+  const auto entries = files_.list(queue_directory(name));
+  if (entries.has_value() && entries->empty()) TRY_DO(files_.remove_directory(queue_directory(name)));
+  const auto rest = files_.list(topics_.path(name.topic));
+  if (rest.has_error()) return is_missing(rest.error()) ? protocol::ok() : rest.error();
+  const bool has_queues =
+      std::ranges::any_of(*rest, [](const DirectoryEntry& entry) { return entry.kind == FileKind::kDirectory; });
+  return has_queues ? protocol::ok() : remove_topic(name.topic);
+}
+
 Result<void> ConsumeQueueFiles::write_tags(const QueueName& name, Offset first, std::span<const std::int64_t> hashes) {
   while (name.format == QueueFormat::kRocketMq && !hashes.empty()) {
     const UnitPlace place = place_of(first.value);
@@ -105,7 +162,7 @@ Result<void> ConsumeQueueFiles::write_tags(const QueueName& name, Offset first, 
       units[i].tag_hash = hashes[i];
       encode(units[i], bytes.subspan(i * kQueueUnitBytes).first<kQueueUnitBytes>());
     }
-    TRY(const std::unique_ptr<File> file, open_to_write(name, unit_path(name, place.file_number)));
+    TRY(const std::unique_ptr<File> file, open_to_write(files_, name, unit_path(name, place.file_number)));
     TRY_DO(file->write(place.at_bytes, bytes));
     first.value += std::ssize(units);
     hashes = hashes.subspan(units.size());
@@ -305,6 +362,11 @@ bool ConsumeQueueFiles::has_format(const QueueName& name) const {
   return files_.list(queue_directory(name)).has_value();
 }
 
+bool ConsumeQueueFiles::lacks_directory(const QueueName& name) const {
+  const auto entries = files_.list(queue_directory(name));
+  return entries.has_error() && is_missing(entries.error());
+}
+
 Result<void> ConsumeQueueFiles::own_directory(const QueueName& name) {
   if (owned_topic_ == name.topic && owned_id_ == name.topic_id) return protocol::ok();
   TRY(const std::optional<TopicId> owner, topics_.id_of(name.topic));
@@ -341,11 +403,12 @@ std::string ConsumeQueueFiles::time_path(const QueueName& name, std::int64_t fil
 }
 
 /// Writers do not keep files open, so that only partitions that are read from disk take descriptors.
-Result<std::unique_ptr<File>> ConsumeQueueFiles::open_to_write(const QueueName& name, const std::string& path) {
-  auto file = files_.open(path, {.mode = OpenMode::kCreate});
+Result<std::unique_ptr<File>> ConsumeQueueFiles::open_to_write(FileSystem& files, const QueueName& name,
+                                                               const std::string& path) {
+  auto file = files.open(path, {.mode = OpenMode::kCreate});
   if (file.has_error() && is_missing(file.error())) {
-    TRY_DO(files_.make_directory(queue_directory(name)));
-    file = files_.open(path, {.mode = OpenMode::kCreate});
+    TRY_DO(files.make_directory(queue_directory(name)));
+    file = files.open(path, {.mode = OpenMode::kCreate});
   }
   open_files_.forget(path);  // readers may hold a predecessor that was deleted from outside
   return file;
@@ -354,7 +417,7 @@ Result<std::unique_ptr<File>> ConsumeQueueFiles::open_to_write(const QueueName& 
 Result<void> ConsumeQueueFiles::write_in_one_file(const QueueName& name, Offset first, Offset end, RunEncoder& units,
                                                   bool omits_filler) {
   const UnitPlace place = place_of(first.value);
-  TRY(const std::unique_ptr<File> file, open_to_write(name, unit_path(name, place.file_number)));
+  TRY(const std::unique_ptr<File> file, open_to_write(files_, name, unit_path(name, place.file_number)));
   TRY_DO(fill_up(*file, place.at_bytes, buffer_, omits_filler));
   std::uint64_t at = place.at_bytes;
   for (auto left = static_cast<std::size_t>(end.value - first.value); left > 0;) {
@@ -378,7 +441,7 @@ Result<void> ConsumeQueueFiles::write_times(const QueueName& name, const QueueWr
     std::array<std::byte, static_cast<std::size_t>(kFilePages) * kQueueTimeBytes> times;
     for (std::int64_t i = 0; i < count; ++i)
       encode_time(page_begin(page + i), page_timestamp(units, page + i), time_slot(times, i));
-    TRY(const std::unique_ptr<File> file, open_to_write(name, time_path(name, file_number)));
+    TRY(const std::unique_ptr<File> file, open_to_write(files_, name, time_path(name, file_number)));
     const auto at = static_cast<std::uint64_t>(page % kFilePages) * kQueueTimeBytes;
     TRY_DO(file->write(at, std::span(times).first(static_cast<std::size_t>(count) * kQueueTimeBytes)));
     page += count;

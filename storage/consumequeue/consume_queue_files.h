@@ -47,6 +47,14 @@ class ConsumeQueueFiles {
   /// stale: it is removed first, with all its queues.
   Result<void> write(const QueueName& name, const QueueWrite& units);
 
+  /// Makes one file hold exactly these units, and writes only what differs. The queue must have no units that count in
+  /// files. sync() ignores the file until a write() takes it over, and no error is final.
+  Result<void> write_copy(const QueueName& name, const QueueWrite& units);
+  /// Deletes the files of such a queue, except those that a repair is writing. No error is final.
+  Result<void> clear_copy(const QueueName& name);
+  /// Also deletes the queue's directory and then the topic's, if they are empty.
+  Result<void> remove_copy(const QueueName& name);
+
   /// Replaces the tag hashes of units that are in the files. Fails with corrupt if those cannot be read.
   /// A compact queue has no hashes, and stays as it is.
   Result<void> write_tags(const QueueName& name, Offset first, std::span<const std::int64_t> hashes);
@@ -84,6 +92,8 @@ class ConsumeQueueFiles {
   Result<void> remove_format(const QueueName& name);
   /// Whether the queue has a directory of `name.format`.
   bool has_format(const QueueName& name) const;
+  /// Whether it certainly has none. After an I/O error, both functions return false.
+  bool lacks_directory(const QueueName& name) const;
 
   std::string queue_directory(const QueueName& name) const;
   CompactQueueFiles& compact() { return compact_; }
@@ -97,7 +107,7 @@ class ConsumeQueueFiles {
 
   /// The topic's directory is there and carries its id.
   Result<void> own_directory(const QueueName& name);
-  Result<std::unique_ptr<File>> open_to_write(const QueueName& name, const std::string& path);
+  Result<std::unique_ptr<File>> open_to_write(FileSystem& files, const QueueName& name, const std::string& path);
   /// Reads at least one and at most `count` units from one file into `buffer`.
   Result<ByteView> load_units(const QueueName& name, Offset from, std::int64_t count, MutableBytes buffer);
   Result<void> scan_units(const QueueName& name, const QueueScan& range,
@@ -107,6 +117,7 @@ class ConsumeQueueFiles {
   Result<void> write_times(const QueueName& name, const QueueWrite& units);
   Result<void> remove_file(const std::string& path);
 
+  FileSystem& untracked_;  // for copies
   mutable SyncTracker files_;
   OpenFiles& open_files_;
   const std::string directory_;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 
@@ -33,5 +34,17 @@ inline constexpr std::int64_t kCompactWriteOffsetsMax = 9'600'000;
 
 /// A conversion counts the read of one entry at a known position as this much of a sequential read of the log.
 inline constexpr std::int64_t kQueueSeekBytes = std::int64_t{32} << 10;
+
+/// Short queues are copied to files once users' topics have been idle for this long, which the pauses of a running
+/// producer rarely reach.
+inline constexpr std::chrono::seconds kQueueCopyIdleTime{2};
+/// Copies in one task. A write that ends the idle time shares the disk with at most these.
+inline constexpr std::size_t kQueuesCopiedAtOnceMax = 16;
+/// Copies need a quarter of the disk to be free, or this much. The cleaner starts to reclaim space at a fifth.
+inline constexpr std::uint64_t kQueueCopyFreeBytesMax = std::uint64_t{1} << 30;
+/// While they lack that space, it is measured this often.
+inline constexpr std::chrono::seconds kQueueCopySpacePollTime{5};
+/// A copy and its directory take at least two blocks. One for each so many bytes of the volume is a 64th of it.
+inline constexpr std::uint64_t kVolumeBytesPerQueueCopy = std::uint64_t{512} << 10;
 
 }  // namespace braid::storage

@@ -28,6 +28,11 @@ void SyncTracker::add(std::string_view path) {
   changed_files_.emplace(path);
 }
 
+void SyncTracker::distrust(std::string_view directory) {
+  const std::lock_guard lock(mutex_);
+  for (std::string path(directory); !path.empty(); path = tracked_parent(path)) durable_directories_.erase(path);
+}
+
 Result<void> SyncTracker::sync(const PathSet& paths) { return sync_with(paths, {}); }
 
 Result<void> SyncTracker::sync_with(const PathSet& paths, PathSet directories) {

@@ -24,6 +24,9 @@ class SyncTracker final : public PassingFileSystem {
   Result<void> sync_changes();
   /// Includes an existing file in the next sync_changes().
   void add(std::string_view path);
+  /// Someone else may change the names in this directory and in those above it, without syncing them. The next sync of
+  /// a file below one of them includes it again.
+  void distrust(std::string_view directory);
   /// Makes only these files and their paths durable, however they were opened.
   Result<void> sync(const PathSet& paths);
 

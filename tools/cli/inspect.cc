@@ -210,7 +210,7 @@ int run(const InspectOptions& options) {
   if (missing) {
     complain(protocol::printable(options.path) + ": " + missing.message());
     if (options.subject == Subject::kConsumeQueue && options.topic.empty())
-      complain("a short queue has no files yet; use `braid inspect consumequeue DIR TOPIC PARTITION`");
+      complain("a short queue may have no files; use `braid inspect consumequeue DIR TOPIC PARTITION`");
     return kExitFailure;
   }
   const Reach reach = reach_of(path);

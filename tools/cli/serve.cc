@@ -76,6 +76,7 @@ std::vector<ConfigEntry> option_entries(const std::string& option, const std::ve
 std::vector<ConfigEntry> dev_entries() {
   constexpr ConfigOrigin kOrigin = ConfigOrigin::kCommandLine;
   return {{"listeners", "PLAINTEXT://127.0.0.1:9092", kOrigin, "--dev"},
+          {"consumequeue.copy.files.max", "0", kOrigin, "--dev"},
           {"flush.mode", "async", kOrigin, "--dev"},
           {"group.initial.rebalance.delay.ms", "0", kOrigin, "--dev"},
           {"group.streams.initial.rebalance.delay.ms", "0", kOrigin, "--dev"}};

@@ -23,6 +23,8 @@ enum class ChoreKind : std::uint8_t {
   kBackfillTags,
   kRebuildQueues,
   kSliceDigests,
+  kCopyQueues,
+  kReleaseQueueCopies,
 };
 
 /// A set of facts about the store, one bit for each.
@@ -64,6 +66,7 @@ inline constexpr auto kChoreOrder = [] {
       {.kind = kRemoveQueues},
       {.kind = kTrimQueues},
       {.kind = kRemoveQueueFormats},
+      {.kind = kReleaseQueueCopies, .when = kBackingOff},
       // On a full disk, blocks can be allocated only when the dead files that wait for a checkpoint are gone.
       {.kind = kCheckpoint, .when = kFilesAwaitCheckpoint, .unless = kBackingOff},
       {.kind = kCheckpoint, .when = kWasFull | kCheckpointEncoding, .unless = kBackingOff | kFilesAwaitCheckpoint},
@@ -81,6 +84,7 @@ inline constexpr auto kChoreOrder = [] {
       {.kind = kRebuildQueues, .unless = kBackingOff},
       {.kind = kConvertQueues, .unless = kBackingOff},
       {.kind = kSliceDigests, .unless = kBackingOff},
+      {.kind = kCopyQueues, .unless = kBackingOff | kLogWaitsForSpace},
   });
 }();
 

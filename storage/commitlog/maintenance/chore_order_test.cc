@@ -89,6 +89,14 @@ TEST(ChoreOrder, BlocksAreNotAllocatedDuringABackOffOrBesideTheAllocatorThread) 
     ASSERT_TRUE((facts & (kBackingOff | kAllocatorThread)) == 0 || !chosen(facts, {kAllocateBlocks})) << facts;
 }
 
+TEST(ChoreOrder, QueueCopiesComeLastAndAreDeletedOnAFullDisk) {
+  for (const ChoreFacts facts : possible_states()) {
+    ASSERT_EQ(asked(facts).back() == kCopyQueues, (facts & (kBackingOff | kLogWaitsForSpace)) == 0) << facts;
+    ASSERT_EQ(chosen(facts, {kCopyQueues}).has_value(), asked(facts).back() == kCopyQueues) << facts;
+    ASSERT_EQ(chosen(facts, {kReleaseQueueCopies}).has_value(), (facts & kBackingOff) != 0) << facts;
+  }
+}
+
 TEST(ChoreOrder, NoKindIsAskedTwiceInARow) {
   for (const ChoreFacts facts : possible_states()) {
     const std::vector<ChoreKind> kinds = asked(facts);

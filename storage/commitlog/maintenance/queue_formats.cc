@@ -58,8 +58,8 @@ void QueueFormats::created(PartitionId partition) {
   if (settings_) made.queue_format.store(initial_queue_format(settings_->of(made.topic)));
 }
 
-void QueueFormats::step() {
-  if (!std::exchange(has_new_pending_, false)) return;
+bool QueueFormats::step() {
+  if (!std::exchange(has_new_pending_, false) || (pending_.empty() && !rebuild_)) return false;
   std::erase_if(pending_, [&](PartitionId id) {
     const ShardPartition* const partition = source_.state.partition(id);
     if (partition == nullptr) {
@@ -71,6 +71,7 @@ void QueueFormats::step() {
     return true;
   });
   if (rebuild_) rebuild_->drop_if([&](PartitionId id) { return !pending_.contains(id) || retired_.contains(id); });
+  return true;
 }
 
 void QueueFormats::checkpoint_stored() { older_slot_ = std::exchange(newer_slot_, checkpoints_begun_); }

@@ -57,8 +57,9 @@ class QueueFormats {
   void created(PartitionId partition);
   /// Records were added to the partition or removed from it.
   void resized(const ShardPartition& partition) { review_.note_change(partition); }
-  /// Switches the queues that have nothing in their files. No task may be running.
-  void step();
+  /// Switches the queues that have nothing in their files. No task may be running. Returns whether any may have
+  /// switched.
+  bool step();
   bool needs_checkpoint() const { return !retired_.empty() && older_slot_ <= last_retired_at_; }
   void checkpoint_begun() { ++checkpoints_begun_; }
   /// The checkpoint that was begun last is durable.

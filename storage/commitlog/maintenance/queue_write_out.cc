@@ -17,20 +17,6 @@ constexpr std::int64_t kRoundUnits = kQueueRoundFileBytes / std::int64_t{kQueueU
 
 std::int64_t unwritten_units(const ConsumeQueue& queue) { return queue.end().value - queue.written_end().value; }
 
-/// A replica that copies a compacted partition receives offsets without records. Until its own compaction removes them,
-/// they stay in memory if their units would take far more space in the files.
-bool is_mostly_gaps(const ConsumeQueue& queue) {
-  constexpr std::int64_t kGapUnitsPerRunMin = 512;
-  const std::int64_t units_min = kGapUnitsPerRunMin * queue.run_count();
-  if (unwritten_units(queue) <= units_min) return false;
-  std::int64_t units = 0;
-  for (std::uint32_t index = 0; index < queue.run_count(); ++index) {
-    const ConsumeQueue::Found found = queue.run(index);
-    if (found.run.size_bytes == entry_size(sizeof(GapBatch))) units += found.end.value - found.run.first.value;
-  }
-  return units > units_min;
-}
-
 bool is_compact(const ShardPartition& partition) {
   return partition.identity->queue_format.load() == QueueFormat::kCompact;
 }
@@ -48,6 +34,18 @@ bool wastes_file_space(const ShardPartition& partition) {
 }
 
 }  // namespace
+
+bool is_mostly_gaps(const ConsumeQueue& queue) {
+  constexpr std::int64_t kGapUnitsPerRunMin = 512;
+  const std::int64_t units_min = kGapUnitsPerRunMin * queue.run_count();
+  if (unwritten_units(queue) <= units_min) return false;
+  std::int64_t units = 0;
+  for (std::uint32_t index = 0; index < queue.run_count(); ++index) {
+    const ConsumeQueue::Found found = queue.run(index);
+    if (found.run.size_bytes == entry_size(sizeof(GapBatch))) units += found.end.value - found.run.first.value;
+  }
+  return units > units_min;
+}
 
 QueueWriteOut::QueueWriteOut(OpenShard& shard) : shard_(shard), full_bytes_(shard.options.queue_memory_bytes) {
   for (const auto& [id, partition] : shard.state.partitions()) {

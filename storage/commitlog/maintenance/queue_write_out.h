@@ -13,6 +13,10 @@
 
 namespace braid::storage {
 
+/// A replica that copies a compacted partition receives offsets without records. Until its own compaction removes them,
+/// they stay in memory if their units would take far more space in the files.
+bool is_mostly_gaps(const ConsumeQueue& queue);
+
 /// Moves units from full queues in memory to their files. Each write-out fsyncs its files, so they happen in rounds:
 /// a round begins when enough has accumulated, in memory or in file bytes, and covers the queues that are full then.
 /// A queue that relocation has left far into a file waits, within a bound, because relocation will soon empty it again.

@@ -1,6 +1,9 @@
 #include "tools/bench/compare/read_cases.h"
 
 #include <algorithm>
+#include <filesystem>
+#include <string>
+#include <system_error>
 
 #include "tools/bench/compare/disk_usage.h"
 #include "tools/bench/compare/minimum_size.h"
@@ -20,6 +23,17 @@ void require_large_log(Trial& trial) {
   trial.require(trial.queues_in_files_percent, kQueuesInFilesPercentMin, "% of the ConsumeQueues in files");
 }
 
+/// The size of the unit files in a topic's folder. A file without a time index is only a copy, which no read uses.
+std::uint64_t written_queue_bytes(Trial& trial, const std::string& folder) {
+  return sum_over_files(trial, [&](const FileUsage& file) -> std::uint64_t {
+    if (file.path.find(folder) == std::string::npos) return 0;
+    std::string times = trial.broker.data_directory() + "/" + file.path + ".times";
+    times[times.rfind('/')] = '-';
+    std::error_code missing;
+    return std::filesystem::exists(times, missing) ? std::min(file.size_bytes, file.allocated_bytes) : 0;
+  });
+}
+
 /// Braid writes its ConsumeQueues in rounds, after about 1.7 million records of any topic. In a log of a realistic age
 /// that has long happened, so this provokes a round and waits for it.
 Outcome<> move_queues_to_files(Trial& trial) {
@@ -34,10 +48,7 @@ Outcome<> move_queues_to_files(Trial& trial) {
   const std::string folder = "/consumequeue/" + trial.data_set->topic().name + "/";
   const double end = seconds_now() + kWriteOutSecondsMax;
   return trial.deadline.poll("the ConsumeQueues to be written", [&] {
-    const std::uint64_t bytes = sum_over_files(trial, [&](const FileUsage& file) {
-      const bool has_entries = file.path.find(folder) != std::string::npos && !file.path.ends_with(".times");
-      return has_entries ? std::min(file.size_bytes, file.allocated_bytes) : 0;
-    });
+    const std::uint64_t bytes = written_queue_bytes(trial, folder);
     trial.queues_in_files_percent = 100 * ratio(bytes, kQueueBytesPerRecord * trial.data_set->ledger().records());
     return trial.queues_in_files_percent >= 90 || seconds_now() > end;
   });
