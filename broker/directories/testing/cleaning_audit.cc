@@ -18,6 +18,7 @@
 #include "broker/replication/service/side_files.h"
 #include "storage/cleaner/limits.h"
 #include "storage/commitlog/format/log_geometry.h"
+#include "storage/relocation/relocated_files.h"
 
 namespace braid::broker {
 namespace {
@@ -109,7 +110,7 @@ class CleaningAudit {
         erasure_resumes_at_ = virtual_now() + std::chrono::milliseconds(storage::kReclaimingPauseMs);
       return virtual_now() >= promised_at() + kCleaningLeeway;
     };
-    static_cast<void>(poll_until(has_passed, kRecoveryPatience));
+    static_cast<void>(poll_until(has_passed, kRecoveryPatience + std::chrono::milliseconds(site_.scenario.moving_ms)));
   }
 
   /// Such a partition is set aside in place, and keeps its log files until the operator deletes it.
@@ -137,6 +138,23 @@ class CleaningAudit {
   protocol::Instant erasure_resumes_at_{};
 };
 
+/// What the quiet partitions may take in a directory beyond 1.5 times their live bytes. Each has an entry in the
+/// snapshot and one in the relocation catalog. Each of its segments has a last block that is partly filled, which may
+/// also hold its few deleted records.
+std::int64_t quiet_allowance_bytes(SimulatedSite& site, const std::string& directory, std::int64_t count) {
+  constexpr std::int64_t kStateBytesPerPartition = 512;
+  constexpr std::int64_t kBlockBytes = 4096;
+  if (count == 0) return 0;
+  const storage::TopicId topic = site.broker.node()->metadata.image()->find(kQuietTopic)->id;
+  const std::string relocated = storage::relocated_directory({topic, storage::QueueId{0}});
+  std::int64_t segments = 0;
+  visit_files(*site.volumes.disk(directory).files, "", [&](const std::string& path, storage::File& /*file*/) {
+    const bool is_quiet = path.starts_with(kQuietTopic) || path.starts_with(relocated.substr(0, relocated.rfind('-')));
+    if (is_quiet && path.ends_with(".log")) ++segments;
+  });
+  return segments * kBlockBytes + (site.scenario.layout == "commitlog" ? count * kStateBytesPerPartition : 0);
+}
+
 /// Describes a directory whose log files and segments take more than its live records allow, if there is one.
 std::string find_excess_space(SimulatedSite& site) {
   constexpr std::int64_t kDeletedBytesPerPartition = 1 << 20;  // the head of its oldest segment
@@ -152,7 +170,10 @@ std::string find_excess_space(SimulatedSite& site) {
       if (role_of_path(path) != FileRole::kOther && !is_allocated_ahead && !path.starts_with(kDiscardedDirectory))
         bytes += static_cast<std::int64_t>(*file.allocated_bytes());
     });
-    const std::int64_t bytes_max = use.bytes * 3 / 2 + std::ssize(use.partitions) * kDeletedBytesPerPartition +
+    const std::int64_t quiet_count = std::ranges::count(use.partitions, kQuietTopic, &NamedPartition::topic);
+    const std::int64_t bytes_max = use.bytes * 3 / 2 +
+                                   (std::ssize(use.partitions) - quiet_count) * kDeletedBytesPerPartition +
+                                   quiet_allowance_bytes(site, directory, quiet_count) +
                                    (scenario.layout == "commitlog" ? 3 * file_bytes : kDeletedBytesPerPartition);
     if (bytes > bytes_max)
       return fmt::format("{} holds {} bytes for {} live ones, above {}", directory, bytes, use.bytes, bytes_max);
@@ -175,9 +196,13 @@ void audit_cleaning(SimulatedSite& site) {
   count_event("audits of cleaning", load ? "under load" : "idle");
   audit.wait_for_check();
   audit.check_retention();
+  // A run without a short segment.ms has no such deadline to wait for.
+  const std::int64_t moving_ms =
+      site.history.has_segment_ms_within(kSimulatedSegmentMs.back() + site.scenario.moving_ms) ? site.scenario.moving_ms
+                                                                                               : 0;
   for (const std::int64_t segment_ms : kSimulatedSegmentMs) {
-    audit.wait_for_erasure(segment_ms);
-    audit.check_erasure(segment_ms);
+    audit.wait_for_erasure(segment_ms + moving_ms);
+    audit.check_erasure(segment_ms + moving_ms);
   }
   static_assert(kSimulatedSegmentMs.back() >= 2 * kSimulatedCompactionLagMs, "the lag, and the wait for a gap");
   audit.check_compaction();
@@ -185,8 +210,31 @@ void audit_cleaning(SimulatedSite& site) {
 
   if (site.history.serial_at_last_loss() > 0) return;  // copies that are set aside take space too
   count_event("checks of the space bound");
-  if (!poll_until([&] { return find_excess_space(site).empty(); }, std::chrono::seconds(30)))
+  const auto is_within_bound = [&] {
+    if (find_excess_space(site).empty()) return true;
+    pass_time(std::chrono::milliseconds(site.scenario.quiet_partition_count / 4));  // each look visits all files
+    return false;
+  };
+  if (!poll_until(is_within_bound, std::chrono::milliseconds(30'000 + site.scenario.moving_ms)))
     report_violation("the disk holds at most 1.5 times the live bytes and three files", find_excess_space(site));
+}
+
+void audit_idleness(SimulatedSite& site) {
+  constexpr std::chrono::seconds kSilence{65};  // longer than the interval of any periodic write but the clock's
+  const protocol::Instant deadline =
+      virtual_now() + 4 * kSilence + std::chrono::milliseconds(2 * site.scenario.moving_ms);
+  std::map<std::string, std::uint64_t> write_counts;
+  count_event("checks that an idle broker stops writing");
+  for (protocol::Instant written_at = virtual_now(); virtual_now() - written_at < kSilence;) {
+    pass_time(std::chrono::seconds(1));
+    for (const std::string& path : site.paths) {
+      const FaultyDisk& disk = site.volumes.disk(path);
+      if (std::exchange(write_counts[path], disk.write_count) == disk.write_count) continue;
+      written_at = virtual_now();
+      if (written_at > deadline)
+        return report_violation("an idle broker stops writing", path + "/" + disk.last_written_path);
+    }
+  }
 }
 
 }  // namespace braid::broker

@@ -8,4 +8,7 @@ namespace braid::broker {
 /// expiry, compaction, erasure and the bound on disk space. No transaction may be open.
 void audit_cleaning(SimulatedSite& site);
 
+/// Waits until a healthy broker without clients has written nothing for a minute, and reports one that never does.
+void audit_idleness(SimulatedSite& site);
+
 }  // namespace braid::broker

@@ -173,7 +173,8 @@ std::optional<std::string> DirectoryFaults::begin_stuck_move() {
   const auto find_candidate = [&] {
     if (!record_on(site_.volumes.disk(site_.paths.front())).moves.empty()) return false;
     for (const auto& [partition, place] : places()) {
-      const auto offsets = place == site_.paths.front() ? std::nullopt : site_.consumer.offsets(partition);
+      if (place == site_.paths.front() || partition.topic == kQuietTopic) continue;
+      const auto offsets = site_.consumer.offsets(partition);
       if (offsets && offsets->stable < offsets->end) chosen.emplace(partition, place);
     }
     return chosen.has_value();

@@ -22,6 +22,7 @@
 #include "broker/directories/testing/machine/deterministic_threads.h"
 #include "broker/directories/testing/machine/file_search.h"
 #include "broker/directories/testing/machine/journal.h"
+#include "broker/directories/testing/quiet_partitions.h"
 #include "broker/directories/testing/site_load.h"
 #include "broker/logging/log.h"
 #include "broker/partition/hosted_store.h"
@@ -42,6 +43,7 @@ constexpr int kEpisodesOnSmallVolumes = 4;
 constexpr std::size_t kSimulatedPartitionsMin = 5;
 /// Ends a run that spins. A limit on real time would depend on the machine's load.
 constexpr rlim_t kRunCpuSecondsMax = 100;
+constexpr rlim_t kQuietPartitionsPerCpuSecond = 20;
 
 bool tree_contains(storage::FileSystem& files, const std::string& path, std::string_view text) {
   bool is_found = false;
@@ -67,10 +69,26 @@ bool stores_batch(storage::LogStore& store, storage::PartitionId stored, const N
   return false;
 }
 
+std::set<NamedPartition> partitions_reported_lost(const std::string& journal) {
+  constexpr std::string_view kTopicField = " topic=";
+  constexpr std::string_view kPartitionField = " partition=";
+  std::set<NamedPartition> found;
+  std::istringstream lines(journal);
+  for (std::string line; std::getline(lines, line);) {
+    const std::size_t topic = line.find(kTopicField);
+    const std::size_t index = line.find(kPartitionField, topic);
+    if (line.find("records are lost") == std::string::npos || index == std::string::npos) continue;
+    found.insert({line.substr(0, index).substr(topic + kTopicField.size()),
+                  std::stoi(line.substr(index + kPartitionField.size()))});
+  }
+  return found;
+}
+
 /// One run: episodes of load with a fault in the middle, each followed by an audit of the idle broker.
 class DirectorySimulation {
  public:
-  DirectorySimulation(std::uint64_t seed, const std::string& layout) : site_(seed, layout) {}
+  DirectorySimulation(std::uint64_t seed, const std::string& layout, std::int32_t quiet_partition_count)
+      : site_(seed, layout, quiet_partition_count) {}
 
   /// Ends after the first episode with a violation, because later ones would mostly follow from it.
   void run() {
@@ -84,6 +102,7 @@ class DirectorySimulation {
       run_episode(left == 1);
       write_tallies();
     }
+    if (!has_violations()) audit_idleness(site_);
     if (has_violations()) return list_files();
     faults_.restart();
     recover();
@@ -95,6 +114,8 @@ class DirectorySimulation {
     journal_begin_ = own_journal().size();
     while (site_.admin.partitions().size() < kSimulatedPartitionsMin) site_.add_topic(2);
     apply_topics();
+    // They follow the first topics, which would otherwise avoid their directory.
+    if (std::ssize(site_.quiet_partitions) < site_.scenario.quiet_partition_count) create_quiet_partitions(site_);
     std::optional<Flood> flood;
     if (site_.scenario.has_small_volumes && site_.random.chance(2, 3)) flood.emplace(site_);
     load_with_fault(flood);
@@ -107,6 +128,7 @@ class DirectorySimulation {
       delete_records();
       if (site_.scenario.layout == "commitlog") reuse_files();
     }
+    if (!site_.quiet_partitions.empty() && site_.random.chance(1, 3)) delete_quiet_records(site_);
     if (!has_violations() && (is_last || site_.random.chance(1, 3))) audit_cleaning(site_);
   }
 
@@ -119,6 +141,7 @@ class DirectorySimulation {
     SiteLoad load(site_);
     for (const auto kind : {kIdempotent, kIdempotent, kTransactionsV1, kTransactionsV1, kTransactionsV2})
       load.add_producer(kind, site_.admin.partitions());
+    if (!site_.quiet_partitions.empty()) load.add_producer(kQuiet, site_.quiet_partitions);
     if (!flood || site_.random.chance(1, 2)) load.add_operator(!flood);
     if (flood && site_.random.chance(1, 6)) flood->stay_nearly_full();
     if (flood) flood->fill(load);
@@ -153,6 +176,7 @@ class DirectorySimulation {
       pass_time(kSampleInterval);
       if (site_.scenario.layout != "commitlog" || site_.scenario.has_small_volumes) continue;
       for (const Partition* const partition : site_.broker.node()->registry.partitions()) {
+        if (partition->topic().name == kQuietTopic && partition->place().index > 0) continue;  // one stands for all
         HostedStore& store = partition->store();
         if (store.failed() || partition->settings().cleaning.compacts) continue;
         const storage::PartitionId stored = partition->place().stored;
@@ -208,9 +232,9 @@ class DirectorySimulation {
       };
       if (!poll_until(is_stable, kRecoveryPatience)) report_violation("every transaction ends", partition.text());
     }
-    const std::string journal = own_journal(journal_begin_);
+    const std::set<NamedPartition> reported = partitions_reported_lost(own_journal(journal_begin_));
     const History::Evidence evidence{
-        [&](const NamedPartition& partition) { return mentions(journal, "records are lost", partition); },
+        [&](const NamedPartition& partition) { return reported.contains(partition); },
         [&](const NamedPartition& partition, std::uint64_t serial) { return is_set_aside(partition, serial); }};
     for (const NamedPartition& partition : site_.admin.partitions()) {
       const std::optional<ServedPartition> served = site_.consumer.read_available(partition);
@@ -218,15 +242,8 @@ class DirectorySimulation {
       site_.history.audit(partition, *served, evidence);
       count_event("batches audited", partition.text(), served->batches.size());
     }
+    if (!site_.quiet_partitions.empty()) audit_quiet_partitions(site_, evidence);
     if (!poll_until([this] { return site_.groups.audit(); }, 10s)) report_violation("offsets can be fetched", "");
-  }
-
-  static bool mentions(const std::string& journal, std::string_view words, const NamedPartition& partition) {
-    const std::string fields = fmt::format(" topic={} partition={} ", partition.topic, partition.index);
-    std::istringstream lines(journal);
-    for (std::string line; std::getline(lines, line);)
-      if (line.find(words) != std::string::npos && line.find(fields) != std::string::npos) return true;
-    return false;
   }
 
   /// Whether a file of discarded records holds the batch, or a stored partition that is not served.
@@ -263,7 +280,9 @@ class DirectorySimulation {
   void reuse_files() {
     PartitionRegistry& registry = site_.broker.node()->registry;
     const std::vector<Partition*> all = registry.partitions();
-    const auto is_reopened = [&](const Partition* each) { return each->store().index() >= site_.paths.size(); };
+    const auto is_reopened = [&](const Partition* each) {
+      return each->store().index() >= site_.paths.size() && each->topic().name != kQuietTopic;
+    };
     const auto found = std::ranges::find_if(all, is_reopened);
     if (found == all.end()) return;
     const NamedPartition partition{(*found)->topic().name, (*found)->place().index};
@@ -281,11 +300,13 @@ class DirectorySimulation {
   std::size_t journal_begin_ = 0;  // of the current episode
 };
 
-[[noreturn]] void run_in_child(std::uint64_t seed, const std::string& layout, int journal) {
-  const rlimit cpu{kRunCpuSecondsMax, kRunCpuSecondsMax};
+[[noreturn]] void run_in_child(std::uint64_t seed, const std::string& layout, std::int32_t quiet_partition_count,
+                               int journal) {
+  const rlim_t seconds = kRunCpuSecondsMax + static_cast<rlim_t>(quiet_partition_count) / kQuietPartitionsPerCpuSecond;
+  const rlimit cpu{seconds, seconds};
   protocol::check(::dup2(journal, STDERR_FILENO) >= 0 && ::setrlimit(RLIMIT_CPU, &cpu) == 0, "a run is set up");
   start_deterministic_threads(seed);
-  DirectorySimulation simulation(seed, layout);
+  DirectorySimulation simulation(seed, layout, quiet_partition_count);
   simulation.run();
   finish_logging();
   ::_exit(0);
@@ -293,11 +314,12 @@ class DirectorySimulation {
 
 }  // namespace
 
-SimulationOutcome simulate_directories(std::uint64_t seed, const std::string& layout) {
+SimulationOutcome simulate_directories(std::uint64_t seed, const std::string& layout,
+                                       std::int32_t quiet_partition_count) {
   const storage::Descriptor journal(::memfd_create("journal", 0));
   static_cast<void>(std::fflush(nullptr));  // so that the child has nothing to write again
   const pid_t child = ::fork();
-  if (child == 0) run_in_child(seed, layout, journal.number());
+  if (child == 0) run_in_child(seed, layout, quiet_partition_count, journal.number());
   int status = 0;
   protocol::check(child > 0 && ::waitpid(child, &status, 0) == child, "a run has a process");
 

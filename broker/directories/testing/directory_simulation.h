@@ -15,6 +15,7 @@ struct SimulationOutcome {
 };
 
 /// Does one run in a child process. The same arguments give the same journal. The caller must have one thread.
-SimulationOutcome simulate_directories(std::uint64_t seed, const std::string& layout);
+SimulationOutcome simulate_directories(std::uint64_t seed, const std::string& layout,
+                                       std::int32_t quiet_partition_count);
 
 }  // namespace braid::broker

@@ -15,9 +15,12 @@ using namespace std::chrono_literals;
 
 Flood::Flood(SimulatedSite& site) : site_(site) {
   const auto directories = site_.admin.describe_directories();
+  const auto crowded =
+      std::ranges::max_element(directories, {}, [](const auto& each) { return each.second.partitions.size(); });
   // The metadata directory is preferred, because commits and configuration changes need its space.
   for (int left = 20; left > 0 && targets_.empty(); --left) {
     path_ = site_.random.chance(1, 6) ? site_.paths.front() : site_.choose(site_.paths);
+    if (!site_.quiet_partitions.empty() && site_.random.chance(2, 3)) path_ = crowded->first;
     for (const NamedPartition& partition : site_.admin.partitions())
       if (directories.at(path_).partitions.contains(partition)) targets_.insert(partition);
   }
@@ -28,7 +31,9 @@ void Flood::fill(SiteLoad& load) {
   count_event("floods", path_);
   load.add_producer(SimulatedProducer::Kind::kBulk, targets_);
   const std::uint64_t refusals = site_.history.refusals();
-  if (!poll_until([&] { return site_.history.refusals() > refusals; }, 7s)) return;
+  const auto patience =
+      std::max<std::chrono::seconds>(7s, std::chrono::seconds(site_.scenario.volume_bytes / 7'000'000));
+  if (!poll_until([&] { return site_.history.refusals() > refusals; }, patience)) return;
   count_event("floods that were refused", path_);
   if (path_ != site_.paths.front() || site_.random.chance(1, 3)) return;
   count_event("commit storms on a full disk");
@@ -126,7 +131,9 @@ void Flood::free_in_steps() {
 void Flood::free_all() {
   if (!delete_from(site_.admin.partitions(), 100)) return;
   constexpr std::chrono::seconds kResumingPatience{30};
-  for (const NamedPartition& partition : site_.admin.partitions())
+  std::set<NamedPartition> written = site_.admin.partitions();
+  if (!site_.quiet_partitions.empty()) written.insert(site_.choose(site_.quiet_partitions));
+  for (const NamedPartition& partition : written)
     if (!poll_until([&] { return write_plain_batch(site_.broker, site_.history, partition, 1000); }, kResumingPatience))
       return report_violation("writes resume after a deletion", partition.text());
   if (!poll_until([this] { return site_.groups.commit("group-0", 0); }, kResumingPatience))

@@ -9,9 +9,27 @@
 
 namespace braid::broker {
 
-SiteScenario SiteScenario::draw(std::string layout, storage::SplitMix& random) {
+namespace {
+
+constexpr std::int64_t kDefaultBytes = 1 << 30;  // which the broker fits to the volume
+
+/// Configures the site as an operator with that many partitions would have to.
+void fit_to_quiet_partitions(SiteScenario& scenario, std::int32_t count) {
+  const bool shares_files = scenario.layout == "commitlog";
+  scenario.quiet_partition_count = count;
+  scenario.sync_latency_max = std::chrono::microseconds(1400);  // the mean is that of the benchmark volume
+  if (shares_files) scenario.moving_ms = std::int64_t{10} * count;
+  scenario.volume_bytes += static_cast<std::uint64_t>(count) * (shares_files ? 8 << 10 : 20 << 10);
+  // On a full disk, a snapshot must fit into a quarter of commitlog.file.bytes. Elsewhere it may span a few files.
+  const std::int64_t snapshot_bytes = std::int64_t{512} * count;
+  if (scenario.has_small_volumes && scenario.file_bytes < 4 * snapshot_bytes) scenario.file_bytes = kDefaultBytes;
+  while (scenario.file_bytes < snapshot_bytes / 4) scenario.file_bytes *= 2;
+}
+
+}  // namespace
+
+SiteScenario SiteScenario::draw(std::string layout, std::int32_t quiet_partition_count, storage::SplitMix& random) {
   const auto one_of = [&](const std::vector<std::int64_t>& values) { return values[random.below(values.size())]; };
-  constexpr std::int64_t kDefaultBytes = 1 << 30;  // which the broker fits to the volume
   SiteScenario drawn{std::move(layout)};
   drawn.relocates_scattered = random.chance(2, 3) && drawn.layout == "commitlog";
   drawn.has_small_volumes = random.chance(1, 2);
@@ -28,22 +46,22 @@ SiteScenario SiteScenario::draw(std::string layout, storage::SplitMix& random) {
   if (stalls_often) drawn.stall_timeout_ms = 30'000;
   drawn.stalls_per_episode = stalls_often ? 5 : random.below(2);
   drawn.uses_zero_copy = !drawn.has_small_volumes || random.chance(1, 2);
+  if (quiet_partition_count > 0) fit_to_quiet_partitions(drawn, quiet_partition_count);
   return drawn;
 }
 
 std::string SiteScenario::text() const {
   return fmt::format(
       "{}, relocate={}, volumes of {} MiB, files of {} KiB, segments of {} KiB, grace of {} ms, {} kinds of stall in "
-      "an "
-      "episode",
+      "an episode, {} quiet partitions",
       layout, relocates_scattered ? "auto" : "space", volume_bytes >> 20, file_bytes >> 10, segment_bytes >> 10,
-      grace_ms, stalls_per_episode);
+      grace_ms, stalls_per_episode, quiet_partition_count);
 }
 
-SimulatedSite::SimulatedSite(std::uint64_t seed, std::string layout)
+SimulatedSite::SimulatedSite(std::uint64_t seed, std::string layout, std::int32_t quiet_partition_count)
     : random(seed),
-      scenario(SiteScenario::draw(std::move(layout), random)),
-      volumes(paths, scenario.volume_bytes, random.next()) {}
+      scenario(SiteScenario::draw(std::move(layout), quiet_partition_count, random)),
+      volumes(paths, scenario.volume_bytes, scenario.sync_latency_max, random.next()) {}
 
 void SimulatedSite::start_broker(const std::string& lost) {
   // Small files and short intervals let a few seconds of load reach file reuse, relocation and timeouts.
@@ -79,7 +97,8 @@ void SimulatedSite::start_broker(const std::string& lost) {
 }
 
 void SimulatedSite::add_topic(std::int32_t partition_count) {
-  admin.add_topic(partition_count, scenario.cleans_topics ? TopicPolicy::draw(random) : TopicPolicy());
+  admin.add_topic(partition_count,
+                  scenario.cleans_topics ? TopicPolicy::draw(random, scenario.moving_ms) : TopicPolicy());
 }
 
 void SimulatedSite::pause(std::chrono::milliseconds duration_max) {

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstdint>
 #include <iterator>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -19,9 +20,12 @@ inline constexpr std::chrono::milliseconds kSimulatedCheckInterval{2000};
 /// Longer than a transaction's timeout, and than the pauses between attempts to open a directory.
 inline constexpr std::chrono::seconds kRecoveryPatience{90};
 
+/// The topic of the quiet partitions.
+inline constexpr const char* kQuietTopic = "quiet";
+
 /// What a seed decides for its whole run.
 struct SiteScenario {
-  static SiteScenario draw(std::string layout, storage::SplitMix& random);
+  static SiteScenario draw(std::string layout, std::int32_t quiet_partition_count, storage::SplitMix& random);
   std::string text() const;
 
   std::string layout;
@@ -36,11 +40,14 @@ struct SiteScenario {
   std::int64_t grace_ms = 0;
   std::int64_t stall_timeout_ms = 500;
   std::uint64_t stalls_per_episode = 0;
+  std::chrono::microseconds sync_latency_max{6000};
+  std::int32_t quiet_partition_count = 0;
+  std::int64_t moving_ms = 0;  // what a short segment.ms allows for moving the quiet partitions
 };
 
 /// Everything in a simulated run except its producers.
 struct SimulatedSite {
-  SimulatedSite(std::uint64_t seed, std::string layout);
+  SimulatedSite(std::uint64_t seed, std::string layout, std::int32_t quiet_partition_count);
 
   /// `lost` is the value of log.dirs.lost.
   void start_broker(const std::string& lost = {});
@@ -63,7 +70,8 @@ struct SimulatedSite {
   SimulatedAdmin admin{broker, history};
   SimulatedConsumer consumer{broker};
   SimulatedGroups groups{broker, history, admin.partitions()};
-  bool has_restored = false;  // since the last audit, so that partitions may be missing for good
+  std::set<NamedPartition> quiet_partitions;  // they are not among the operator's, and never move
+  bool has_restored = false;                  // since the last audit, so that partitions may be missing for good
 };
 
 }  // namespace braid::broker

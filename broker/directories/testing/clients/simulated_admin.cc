@@ -43,6 +43,21 @@ void SimulatedAdmin::remove_topic(const std::string& topic) {
   if (partitions_.empty()) add_topic(2, {});
 }
 
+void SimulatedAdmin::create_topic(const std::string& name, std::int32_t partition_count) {
+  const auto values = history_.policy(name).configs();
+  std::vector<protocol::CreateTopicsRequest::CreatableTopicConfig> configs;
+  configs.reserve(values.size());
+  for (const auto& [key, value] : values) configs.push_back({key, value});
+  const protocol::CreateTopicsRequest::CreatableTopic topic{name, partition_count, 1, {}, configs};
+  broker_.exchange(frame_of(protocol::CreateTopicsRequest{{&topic, 1}, kAdminTimeoutMs}, 7));
+}
+
+bool SimulatedAdmin::create_quiet_topic(const std::string& topic, std::int32_t partition_count) {
+  history_.set_policy(topic, {});
+  create_topic(topic, partition_count);
+  return broker_.node()->metadata.image()->find(topic) != nullptr;
+}
+
 bool SimulatedAdmin::apply() {
   bool is_done = true;
   for (int number = 0; number < topic_count_; ++number) {
@@ -57,12 +72,7 @@ bool SimulatedAdmin::apply() {
       const protocol::DeleteTopicsRequest::DeleteTopicState topic{name};
       broker_.exchange(frame_of(protocol::DeleteTopicsRequest{{&topic, 1}, {}, kAdminTimeoutMs}, 6));
     } else if (existing == nullptr) {
-      const auto values = history_.policy(name).configs();
-      std::vector<protocol::CreateTopicsRequest::CreatableTopicConfig> configs;
-      configs.reserve(values.size());
-      for (const auto& [key, value] : values) configs.push_back({key, value});
-      const protocol::CreateTopicsRequest::CreatableTopic topic{name, wanted, 1, {}, configs};
-      broker_.exchange(frame_of(protocol::CreateTopicsRequest{{&topic, 1}, kAdminTimeoutMs}, 7));
+      create_topic(name, wanted);
     } else {
       const protocol::CreatePartitionsRequest::CreatePartitionsTopic topic{name, wanted, std::nullopt};
       broker_.exchange(frame_of(protocol::CreatePartitionsRequest{{&topic, 1}, kAdminTimeoutMs}, 3));
@@ -81,26 +91,44 @@ bool SimulatedAdmin::move(const NamedPartition& partition, const std::string& di
 }
 
 bool SimulatedAdmin::throttle_moves(bool is_throttled) {
+  return alter_broker("", "replica.alter.log.dirs.io.max.bytes.per.second",
+                      is_throttled ? std::optional("1") : std::nullopt);
+}
+
+bool SimulatedAdmin::cordon(const std::vector<std::string>& directories) {
+  return alter_broker("1", "cordoned.log.dirs", fmt::to_string(fmt::join(directories, ",")));
+}
+
+bool SimulatedAdmin::alter_broker(std::string_view node, std::string_view key, std::optional<std::string_view> value) {
   using protocol::IncrementalAlterConfigsRequest;
   constexpr std::int8_t kBrokerResource = 4;
   constexpr std::int8_t kSet = 0;
   constexpr std::int8_t kDelete = 1;
-  const IncrementalAlterConfigsRequest::AlterableConfig rate{"replica.alter.log.dirs.io.max.bytes.per.second",
-                                                             is_throttled ? kSet : kDelete, "1"};
-  const IncrementalAlterConfigsRequest::AlterConfigsResource resource{kBrokerResource, "", {&rate, 1}};
+  const IncrementalAlterConfigsRequest::AlterableConfig config{key, value ? kSet : kDelete, value};
+  const IncrementalAlterConfigsRequest::AlterConfigsResource resource{kBrokerResource, node, {&config, 1}};
   const auto response =
       broker_.call<protocol::IncrementalAlterConfigsResponse>(IncrementalAlterConfigsRequest{{&resource, 1}}, 1);
   return response != nullptr && response->message.responses[0].error_code == protocol::ErrorCode::kNone;
 }
 
 bool SimulatedAdmin::delete_records(const NamedPartition& partition, std::int64_t below) {
+  return delete_records(partition.topic, {{partition.index, below}});
+}
+
+bool SimulatedAdmin::delete_records(const std::string& topic, const std::map<std::int32_t, std::int64_t>& below) {
   using protocol::DeleteRecordsRequest;
-  history_.deleted(partition, below);
-  const DeleteRecordsRequest::DeleteRecordsPartition place{partition.index, below};
-  const DeleteRecordsRequest::DeleteRecordsTopic topic{partition.topic, {&place, 1}};
+  std::vector<DeleteRecordsRequest::DeleteRecordsPartition> places;
+  places.reserve(below.size());
+  for (const auto& [index, offset] : below) {
+    history_.deleted({topic, index}, offset);
+    places.push_back({index, offset});
+  }
+  const DeleteRecordsRequest::DeleteRecordsTopic named{topic, places};
   const auto response =
-      broker_.call<protocol::DeleteRecordsResponse>(DeleteRecordsRequest{{&topic, 1}, kAdminTimeoutMs}, 2);
-  return response != nullptr && response->message.topics[0].partitions[0].error_code == protocol::ErrorCode::kNone;
+      broker_.call<protocol::DeleteRecordsResponse>(DeleteRecordsRequest{{&named, 1}, kAdminTimeoutMs}, 2);
+  return response != nullptr && std::ranges::all_of(response->message.topics[0].partitions, [](const auto& each) {
+           return each.error_code == protocol::ErrorCode::kNone;
+         });
 }
 
 bool SimulatedAdmin::alter(const std::string& topic, const TopicPolicy& policy) {

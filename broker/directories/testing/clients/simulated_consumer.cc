@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 #include <utility>
 #include <vector>
@@ -26,11 +27,12 @@ constexpr std::size_t kStalledResponsesMax = 12;
 bool lacks_label(const protocol::RecordBatch& batch) { return batch.control() || batch.record_count() == 0; }
 
 /// The batches of a response, up to the first that is not the partition's own.
-std::vector<protocol::RecordBatch> own_batches(const FetchResponse& response, const NamedPartition& partition) {
-  if (response.responses[0].partitions[0].error_code == protocol::ErrorCode::kCorruptMessage)
+std::vector<protocol::RecordBatch> own_batches(const FetchResponse::PartitionData& response,
+                                               const NamedPartition& partition) {
+  if (response.error_code == protocol::ErrorCode::kCorruptMessage)
     report_violation("no stored record is corrupt", partition.text());
   std::vector<protocol::RecordBatch> batches;
-  for (auto rest = response.responses[0].partitions[0].records.value_or(protocol::ByteView()); !rest.empty();) {
+  for (auto rest = response.records.value_or(protocol::ByteView()); !rest.empty();) {
     const std::size_t size =
         rest.size() < protocol::kBatchHeaderBytes
             ? 0
@@ -48,9 +50,10 @@ std::vector<protocol::RecordBatch> own_batches(const FetchResponse& response, co
 }
 
 /// Adds the batches of a response as a read_committed consumer sees them. Returns the offset after them.
-std::int64_t add_served(const FetchResponse& response, const NamedPartition& partition, ServedPartition& served) {
+std::int64_t add_served(const FetchResponse::PartitionData& response, const NamedPartition& partition,
+                        ServedPartition& served) {
   std::set<std::pair<std::int64_t, std::int64_t>> aborted;  // by producer and first offset
-  if (const auto& listed = response.responses[0].partitions[0].aborted_transactions)
+  if (const auto& listed = response.aborted_transactions)
     for (const auto& each : *listed) aborted.emplace(each.producer_id.value, each.first_offset);
   std::int64_t next = -1;
   for (const protocol::RecordBatch& batch : own_batches(response, partition)) {
@@ -107,7 +110,7 @@ std::optional<ServedPartition> SimulatedConsumer::read_all(const NamedPartition&
   for (std::int64_t next = range->start; next < range->end;) {
     const std::optional<Reply> reply = fetch(partition, next, next < range->stable);
     const auto response = reply ? receive<FetchRequest, FetchResponse>(*reply, kConsumerFetchVersion) : nullptr;
-    next = response == nullptr ? -1 : add_served(response->message, partition, served);
+    next = response == nullptr ? -1 : add_served(response->message.responses[0].partitions[0], partition, served);
     if (next < 0) return std::nullopt;
   }
   return served;
@@ -117,6 +120,55 @@ std::optional<ServedPartition> SimulatedConsumer::read_available(const NamedPart
   std::optional<ServedPartition> served;
   if (!poll_until([&] { return (served = read_all(partition)).has_value(); }, std::chrono::seconds(10)))
     report_violation("an available partition can be read", partition.text());
+  return served;
+}
+
+std::map<std::int32_t, std::int64_t> SimulatedConsumer::log_starts(const std::string& topic,
+                                                                   std::int32_t partition_count) {
+  using protocol::ListOffsetsRequest;
+  std::vector<ListOffsetsRequest::ListOffsetsPartition> places;
+  places.reserve(static_cast<std::size_t>(partition_count));
+  for (std::int32_t index = 0; index < partition_count; ++index)
+    places.push_back({.partition_index = index, .timestamp = -2});
+  const ListOffsetsRequest::ListOffsetsTopic named{topic, places};
+  const auto response =
+      broker_.call<protocol::ListOffsetsResponse>(ListOffsetsRequest{protocol::BrokerId{-1}, 0, {&named, 1}}, 6);
+  if (response == nullptr) return {};
+  std::map<std::int32_t, std::int64_t> starts;
+  for (const auto& each : response->message.topics[0].partitions) {
+    if (each.error_code != protocol::ErrorCode::kNone) return {};
+    starts[each.partition_index] = each.offset;
+  }
+  return starts;
+}
+
+std::optional<std::vector<ServedPartition>> SimulatedConsumer::read_topic(const std::string& topic,
+                                                                          std::int32_t partition_count) {
+  constexpr std::size_t kPartitionsPerFetch = 500;
+  std::map<std::int32_t, std::int64_t> unread = log_starts(topic, partition_count);
+  if (std::ssize(unread) != partition_count) return std::nullopt;
+  std::vector<ServedPartition> served;
+  served.reserve(unread.size());
+  for (const auto& [index, start] : unread) served.push_back({start});
+  while (!unread.empty()) {
+    std::vector<FetchRequest::FetchPartition> places;
+    for (const auto& [index, offset] : unread | std::views::take(kPartitionsPerFetch))
+      places.push_back({.partition = index, .fetch_offset = offset, .partition_max_bytes = 400'000});
+    const FetchRequest::FetchTopic named{.topic = topic, .partitions = places};
+    const auto response = broker_.call<FetchResponse>(FetchRequest{.topics = {&named, 1}}, kConsumerFetchVersion);
+    if (response == nullptr) return std::nullopt;
+    bool has_progressed = false;
+    for (const FetchResponse::PartitionData& each : response->message.responses[0].partitions) {
+      const std::int32_t index = each.partition_index;
+      const std::int64_t next = add_served(each, {topic, index}, served.at(static_cast<std::size_t>(index)));
+      if (each.error_code != protocol::ErrorCode::kNone) return std::nullopt;
+      if (next >= 0) unread.at(index) = next;
+      const bool is_complete = unread.at(index) >= each.high_watermark;
+      if (is_complete) unread.erase(index);
+      has_progressed = has_progressed || is_complete || next >= 0;
+    }
+    if (!has_progressed) return std::nullopt;
+  }
   return served;
 }
 
@@ -132,7 +184,7 @@ void SimulatedConsumer::stall(const NamedPartition& partition) {
 void SimulatedConsumer::check_stalled() const {
   for (const Stalled& each : stalled_)
     if (const auto response = receive<FetchRequest, FetchResponse>(each.reply, kConsumerFetchVersion))
-      own_batches(response->message, each.partition);
+      own_batches(response->message.responses[0].partitions[0], each.partition);
 }
 
 void SimulatedConsumer::release_stalled() {

@@ -2,7 +2,10 @@
 
 #include <cstdint>
 #include <list>
+#include <map>
 #include <optional>
+#include <string>
+#include <vector>
 
 #include "broker/directories/testing/clients/history.h"
 #include "broker/directories/testing/machine/simulated_broker.h"
@@ -27,6 +30,8 @@ class SimulatedConsumer {
   std::optional<ServedPartition> read_all(const NamedPartition& partition);
   /// The same with retries, because the log start may move meanwhile. A lasting failure is a violation.
   std::optional<ServedPartition> read_available(const NamedPartition& partition);
+  /// Reads a topic without transactions, with many partitions in each request. Nothing if one of them is not available.
+  std::optional<std::vector<ServedPartition>> read_topic(const std::string& topic, std::int32_t partition_count);
 
   /// Fetches from the log start, and leaves the response unread, as a consumer whose socket is full does.
   void stall(const NamedPartition& partition);
@@ -42,6 +47,8 @@ class SimulatedConsumer {
   };
 
   std::optional<Reply> fetch(const NamedPartition& partition, std::int64_t offset, bool read_committed);
+  /// By index. Empty if a partition is not available.
+  std::map<std::int32_t, std::int64_t> log_starts(const std::string& topic, std::int32_t partition_count);
 
   SimulatedBroker& broker_;
   std::list<Stalled> stalled_;  // oldest first

@@ -10,6 +10,7 @@
 #include "broker/directories/testing/machine/deterministic_threads.h"
 #include "broker/directories/testing/machine/journal.h"
 #include "broker/testing/test_requests.h"
+#include "protocol/messages/00_produce.h"
 #include "protocol/messages/10_find_coordinator.h"
 #include "protocol/messages/22_init_producer_id.h"
 #include "protocol/messages/24_add_partitions_to_txn.h"
@@ -73,6 +74,10 @@ bool write_plain_batch(SimulatedBroker& broker, History& history, const NamedPar
 }
 
 void SimulatedProducer::run() {
+  if (kind_ == Kind::kQuiet) {
+    write_to_all(std::chrono::milliseconds(400));
+    return repeat_requests();
+  }
   while (with_.is_wanted) {
     // A transactional id that is never used again cannot end a hanging transaction by accident.
     if (is_transactional() && random_.chance(1, 2)) name_ = fmt::format("producer-{}", random_.next());
@@ -83,6 +88,76 @@ void SimulatedProducer::run() {
       goes_on = is_transactional() ? transact() : write(choose_partition());
     if (!goes_on) pass_time(kProducerBackoff);
   }
+}
+
+void SimulatedProducer::write_to_all(std::chrono::milliseconds pause_max) {
+  constexpr std::size_t kRequestCount = 30;
+  if (!init()) return;
+  // Neighbouring partitions go into different requests, and so into different log files.
+  std::vector<std::vector<NamedPartition>> requests(std::min(kRequestCount, with_.partitions.size()));
+  for (std::size_t next = random_.below(kRequestCount); const NamedPartition& partition : with_.partitions)
+    requests[next++ % requests.size()].push_back(partition);
+  for (const std::vector<NamedPartition>& partitions : requests) {
+    std::vector<QuietBatch> batches;
+    for (const NamedPartition& partition : partitions) {
+      const std::uint64_t serial = with_.history.next_serial();
+      const auto record = labelled_record(partition, serial, random_.below(60), with_.history.calendar().true_ms());
+      batches.push_back(
+          {partition, serial,
+           protocol::build_owned({.producer_id = id_.value, .producer_epoch = epoch_, .base_sequence = 0}, {record})});
+    }
+    // A retry includes the batches that were acknowledged, which a loss may have removed.
+    const auto attempt = [&] {
+      return with_.history.has_loss_since(initialized_at_) ? ErrorCode::kOperationNotAttempted : send_together(batches);
+    };
+    if (!retry("Produce", attempt)) return;
+    acknowledged_requests_.push_back(std::move(batches));
+    pass_time(std::chrono::milliseconds(random_.below(static_cast<std::uint64_t>(pause_max.count()))));
+  }
+}
+
+/// Acts as if the responses had been lost, which tests that the broker still has the producer's state.
+void SimulatedProducer::repeat_requests() {
+  for (; with_.is_wanted && !acknowledged_requests_.empty(); pass_time(4 * kProducerBackoff)) {
+    if (with_.history.has_loss_since(initialized_at_) || may_have_expired()) return;
+    std::vector<QuietBatch>& batches = acknowledged_requests_[random_.below(acknowledged_requests_.size())];
+    const std::optional<ErrorCode> error = send_together(batches);
+    if (error == ErrorCode::kNone) {
+      tally_event("repeated requests of quiet producers");
+    } else if (error && !producer_retries(*error) && !is_expected(*error)) {
+      return report_violation("a correct producer gets no fatal error",
+                              fmt::format("a retry of {} failed with {}", name_, protocol::name(*error)));
+    }
+  }
+}
+
+std::optional<ErrorCode> SimulatedProducer::send_together(std::vector<QuietBatch>& batches) {
+  using protocol::ProduceRequest;
+  std::vector<ProduceRequest::PartitionProduceData> data;
+  data.reserve(batches.size());
+  for (const QuietBatch& batch : batches)
+    data.push_back({.index = batch.partition.index, .records = protocol::ByteView(batch.bytes)});
+  const ProduceRequest::TopicProduceData topic{.name = batches.front().partition.topic, .partition_data = data};
+  const protocol::Instant sent_at = virtual_now();
+  const auto response = with_.broker.call<protocol::ProduceResponse>(
+      ProduceRequest{.acks = -1, .timeout_ms = 30'000, .topic_data = {&topic, 1}}, 9);
+  if (response == nullptr) return std::nullopt;
+  ErrorCode first_error = ErrorCode::kNone;
+  for (std::size_t i = 0; i < batches.size(); ++i) {
+    QuietBatch& batch = batches[i];
+    const auto& result = response->message.responses[0].partition_responses[i];
+    protocol::check(result.index == batch.partition.index, "a response has the order of its request");
+    if (first_error == ErrorCode::kNone) first_error = result.error_code;
+    if (result.error_code != ErrorCode::kNone) continue;
+    if (batch.offset.value_or(result.base_offset) != result.base_offset)
+      report_violation("a retry gets the offset of the original", batch_label(batch.partition, batch.serial));
+    batch.offset = result.base_offset;
+    with_.history.acknowledged(
+        batch.partition, batch.serial,
+        {result.base_offset, sent_at, virtual_now(), protocol::RecordBatch(batch.bytes).max_timestamp()});
+  }
+  if (first_error == ErrorCode::kKafkaStorageError) with_.history.refused();
+  return first_error;
 }
 
 NamedPartition SimulatedProducer::choose_partition() {

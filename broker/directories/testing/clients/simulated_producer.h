@@ -8,6 +8,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "broker/directories/testing/clients/history.h"
 #include "broker/directories/testing/machine/simulated_broker.h"
@@ -22,8 +23,9 @@ bool write_plain_batch(SimulatedBroker& broker, History& history, const NamedPar
 /// only.
 class SimulatedProducer {
  public:
-  /// A bulk producer is idempotent, and writes about 10 MB in a second.
-  enum class Kind : std::uint8_t { kIdempotent, kBulk, kTransactionsV1, kTransactionsV2 };
+  /// A bulk producer is idempotent, and writes about 10 MB in a second. A quiet one is idempotent too. It writes one
+  /// small batch to each of its partitions, which belong to one topic, and then only repeats those requests.
+  enum class Kind : std::uint8_t { kIdempotent, kBulk, kQuiet, kTransactionsV1, kTransactionsV2 };
   /// All of it must outlive the producer.
   struct Surroundings {
     SimulatedBroker& broker;
@@ -37,10 +39,18 @@ class SimulatedProducer {
 
   /// Writes for as long as it is wanted. It may leave a transaction open.
   void run();
+  /// Does the writes of a quiet producer, with a pause of up to `pause_max` after each request.
+  void write_to_all(std::chrono::milliseconds pause_max);
 
  private:
   /// Nothing stands for a lost connection.
   using Attempt = std::function<std::optional<protocol::ErrorCode>()>;
+  struct QuietBatch {
+    NamedPartition partition;
+    std::uint64_t serial = 0;
+    protocol::Bytes bytes;
+    std::optional<std::int64_t> offset = {};  // once it is acknowledged
+  };
 
   // These return false if the producer must start again with InitProducerId.
   bool retry(const char* api, const Attempt& attempt);
@@ -49,6 +59,10 @@ class SimulatedProducer {
   bool transact();
   bool add(const NamedPartition& partition);
   bool end(bool commit);
+
+  /// Sends the batches in one request. Returns the first error, or nothing for a lost connection.
+  std::optional<protocol::ErrorCode> send_together(std::vector<QuietBatch>& batches);
+  void repeat_requests();
 
   NamedPartition choose_partition();
   bool is_transactional() const { return kind_ == Kind::kTransactionsV1 || kind_ == Kind::kTransactionsV2; }
@@ -66,6 +80,7 @@ class SimulatedProducer {
   std::int64_t downtime_ms_ = 0;  // as of then
   std::map<NamedPartition, std::int32_t> sequences_;
   std::shared_ptr<SeenTransaction> transaction_;
+  std::vector<std::vector<QuietBatch>> acknowledged_requests_;
 };
 
 }  // namespace braid::broker

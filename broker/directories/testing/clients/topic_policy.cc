@@ -2,7 +2,7 @@
 
 namespace braid::broker {
 
-TopicPolicy TopicPolicy::draw(storage::SplitMix& random) {
+TopicPolicy TopicPolicy::draw(storage::SplitMix& random, std::int64_t moving_ms) {
   // The last two expire only through a gap in the clock.
   constexpr std::array<std::int64_t, 5> kRetentionsMs = {3000, 8000, 20'000, 3'600'000, 604'800'000};
   TopicPolicy policy;
@@ -10,7 +10,8 @@ TopicPolicy TopicPolicy::draw(storage::SplitMix& random) {
   if (choice < 4) policy.retention_ms = kRetentionsMs.at(random.below(kRetentionsMs.size()));
   if (choice == 4) policy.retention_bytes = random.chance(1, 2) ? 100'000 : 3'000'000;
   policy.compacts = choice == 5;
-  if (random.chance(1, 3)) policy.segment_ms = kSimulatedSegmentMs.at(random.below(kSimulatedSegmentMs.size()));
+  if (random.chance(1, 3))
+    policy.segment_ms = moving_ms + kSimulatedSegmentMs.at(random.below(kSimulatedSegmentMs.size()));
   return policy;
 }
 

@@ -20,7 +20,8 @@ struct TopicPolicy {
   bool compacts = false;
   std::int64_t segment_ms = 604'800'000;
 
-  static TopicPolicy draw(storage::SplitMix& random);
+  /// A short segment.ms is one of kSimulatedSegmentMs plus `moving_ms`.
+  static TopicPolicy draw(storage::SplitMix& random, std::int64_t moving_ms);
   std::map<std::string, std::string> configs() const;
 };
 

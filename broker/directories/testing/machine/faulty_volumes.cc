@@ -7,6 +7,7 @@
 #include "broker/directories/testing/machine/deterministic_threads.h"
 #include "broker/directories/testing/machine/journal.h"
 #include "broker/directories/testing/machine/pacing_watch.h"
+#include "storage/clock/cleaner_state.h"
 #include "storage/env/passing_file_system.h"
 
 namespace braid::broker {
@@ -15,18 +16,23 @@ namespace {
 using protocol::Result;
 
 constexpr std::chrono::microseconds kCallLatencyMax{100};
-constexpr std::chrono::microseconds kSyncLatencyMax{6000};
 constexpr std::string_view kShardName = "/shard-0";
 
 /// What one opening of a disk shares with its files.
 struct DiskSeam {
   void enter(DiskCall call, std::string_view path) const {
     stalls.enter(disk.identity, call, path);
-    disk.delay(call == DiskCall::kSync || call == DiskCall::kSyncDirectory ? kSyncLatencyMax : kCallLatencyMax);
+    disk.delay(call == DiskCall::kSync || call == DiskCall::kSyncDirectory ? sync_latency_max : kCallLatencyMax);
+  }
+  void note_write(const std::string& path) const {
+    if (path.starts_with(storage::kCleanerStatePath)) return;
+    ++disk.write_count;
+    disk.last_written_path = path;
   }
 
   FaultyDisk& disk;
   CallStalls& stalls;
+  std::chrono::microseconds sync_latency_max;
   PacingWatch pacing = {};
 };
 
@@ -50,13 +56,17 @@ class FaultyFile final : public storage::PassingFile {
   }
   Result<void> allocate(std::uint64_t at, std::uint64_t bytes) override {
     seam_->enter(DiskCall::kAllocate, path_);
-    return PassingFile::allocate(at, bytes);
+    TRY_DO(PassingFile::allocate(at, bytes));
+    seam_->note_write(path_);
+    return protocol::ok();
   }
   Result<void> punch_hole(storage::FileRange range) override {
     seam_->enter(DiskCall::kPunchHole, path_);
     if (role_of_path(path_) == FileRole::kCommitLog) tally_event("holes in log files");
     if (role_of_path(path_) == FileRole::kSegment) tally_event("holes in segments");
-    return PassingFile::punch_hole(range);
+    TRY_DO(PassingFile::punch_hole(range));
+    seam_->note_write(path_);
+    return protocol::ok();
   }
   Result<std::uint64_t> size() override {
     seam_->enter(DiskCall::kSize, path_);
@@ -83,6 +93,7 @@ class FaultyFile final : public storage::PassingFile {
     seam_->enter(DiskCall::kWrite, path_);
     TRY(const std::size_t bytes, PassingFile::write_some(at, pieces));
     seam_->pacing.note_transfer(*this, path_, bytes);
+    seam_->note_write(path_);
     return bytes;
   }
 
@@ -93,8 +104,8 @@ class FaultyFile final : public storage::PassingFile {
 
 class FaultyFileSystem final : public storage::PassingFileSystem {
  public:
-  FaultyFileSystem(FaultyDisk& disk, CallStalls& stalls)
-      : PassingFileSystem(*disk.files), seam_(std::make_shared<DiskSeam>(DiskSeam{disk, stalls})) {}
+  explicit FaultyFileSystem(const DiskSeam& seam)
+      : PassingFileSystem(*seam.disk.files), seam_(std::make_shared<DiskSeam>(seam)) {}
 
   Result<std::unique_ptr<storage::File>> open(std::string_view path, storage::OpenOptions options) override {
     // The caller may be held up before or after the name is resolved.
@@ -143,7 +154,7 @@ class FaultyFileSystem final : public storage::PassingFileSystem {
 
 void FaultyDisk::delay(std::chrono::microseconds latency_max) {
   // Most short calls return at once, because each switch of threads costs real time.
-  if (latency_max == kSyncLatencyMax || random.chance(1, 8))
+  if (latency_max > kCallLatencyMax || random.chance(1, 8))
     pass_time(std::chrono::microseconds(random.below(static_cast<std::uint64_t>(latency_max.count()))));
   while (hung) block_on(this, std::chrono::hours(1));
 }
@@ -153,8 +164,9 @@ void FaultyDisk::set_hung(bool is_hung) {
   wake_threads(this);
 }
 
-FaultyVolumes::FaultyVolumes(const std::vector<std::string>& paths, std::uint64_t capacity_bytes, std::uint64_t seed)
-    : capacity_bytes_(capacity_bytes), random_(seed) {
+FaultyVolumes::FaultyVolumes(const std::vector<std::string>& paths, std::uint64_t capacity_bytes,
+                             std::chrono::microseconds sync_latency_max, std::uint64_t seed)
+    : capacity_bytes_(capacity_bytes), sync_latency_max_(sync_latency_max), random_(seed) {
   for (const std::string& path : paths) replace(path);
 }
 
@@ -195,7 +207,8 @@ Result<FaultyDisk*> FaultyVolumes::reach(const std::string& path) {
 Result<std::unique_ptr<storage::FileSystem>> FaultyVolumes::open(const std::string& path) {
   TRY(FaultyDisk* const found, reach(path));
   if (!found->has_shard || !path.ends_with(kShardName)) return storage::file_error(ENOENT);
-  return std::unique_ptr<storage::FileSystem>(std::make_unique<FaultyFileSystem>(*found, stalls_));
+  return std::unique_ptr<storage::FileSystem>(
+      std::make_unique<FaultyFileSystem>(DiskSeam{*found, stalls_, sync_latency_max_}));
 }
 
 std::error_code FaultyVolumes::create_directories(const std::string& path) {

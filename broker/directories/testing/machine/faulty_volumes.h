@@ -26,12 +26,16 @@ struct FaultyDisk {
   bool has_shard = false;
   bool mounted = true;  // otherwise the path fails with EIO, and open files keep working
   bool hung = false;
+  // Of the writes, allocations and holes that succeeded, except those for the saved clock.
+  std::uint64_t write_count = 0;
+  std::string last_written_path = {};
 };
 
 /// Disks in memory that can stall, hang, fail, fill up, lose power and be replaced.
 class FaultyVolumes final : public Volumes {
  public:
-  FaultyVolumes(const std::vector<std::string>& paths, std::uint64_t capacity_bytes, std::uint64_t seed);
+  FaultyVolumes(const std::vector<std::string>& paths, std::uint64_t capacity_bytes,
+                std::chrono::microseconds sync_latency_max, std::uint64_t seed);
 
   CallStalls& stalls() { return stalls_; }
   FaultyDisk& disk(const std::string& path) { return *mounted_.at(path); }
@@ -52,6 +56,7 @@ class FaultyVolumes final : public Volumes {
   protocol::Result<FaultyDisk*> reach(const std::string& path);
 
   const std::uint64_t capacity_bytes_;
+  const std::chrono::microseconds sync_latency_max_;
   storage::SplitMix random_;
   CallStalls stalls_{random_.next()};
   std::vector<std::unique_ptr<FaultyDisk>> disks_;  // a failed store still uses one that was replaced
