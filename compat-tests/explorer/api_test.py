@@ -57,6 +57,13 @@ class EitherLayout:
         self.assertEqual((orders["tag_header"], orders["key_index"], view["view_source"], view["size_bytes"]), ("kind", True, "orders", 0))
         self.assertEqual([self.broker.api("broker")[key] for key in ("layout", "design")], [self.layout, self.design])
 
+    def test_topics_are_chosen_and_counted_as_on_the_map(self):
+        everything, chosen, own = (self.broker.api("topics", **choice) for choice in ({}, {"topic": "orders,__consumer_offsets"}, {"internal": "false"}))
+        self.assertEqual([topic["name"] for topic in chosen["items"]], ["__consumer_offsets", "orders"])
+        self.assertEqual([topic["name"] for topic in own["items"]], [topic["name"] for topic in everything["items"] if not topic["internal"]])
+        for page in (everything, chosen, own):
+            self.assertEqual(page["partitions"], sum(topic["partitions"] for topic in page["items"]))
+
     def test_lists_are_paged(self):
         for skip, expected in ((0, [12]), (1, [2]), (2**63 - 1, [])):
             page = self.broker.api("partitions", topic="orders", skip=skip, limit=1)

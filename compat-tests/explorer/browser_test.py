@@ -16,9 +16,11 @@ from harness.broker import PATIENCE_SECONDS
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
 from harness.group_calls import GroupClient
+from harness.records_on_the_wire import delete_topic
 from harness.telemetry_calls import Instance, counter, gauge, payload, subscribe
 from harness.tiered_topics import TIERED, await_remote_only, tiering_settings
 from harness.transaction_calls import GROUP, Session
+from harness.wire import Client
 
 NOT_RUN = 77
 try:
@@ -163,6 +165,41 @@ class Pages(unittest.TestCase):
         self.until(lambda: self.texts("td:first-child") == ["idle", "slow", "stuck"], "the order of names")
         self.click("stuck")
         self.expect("leaves out 1 partition without a valid committed offset")
+
+    def test_the_map_keeps_its_structure_when_erasure_has_moved_the_users_record(self) -> None:
+        broker = self.start()
+        broker.create("greetings")
+        broker.produce("greetings", 0, batch([(None, b"hello", None)]))
+        broker.commit("readers", "greetings", {0: 1})
+        broker.create("erased", 1, {"segment.ms": "1000"})
+        broker.produce("erased", 0, batch([(None, b"secret", None)]))
+        with Client(broker.port) as client:
+            delete_topic(client, "erased")
+        broker.await_relocation("greetings", 1)
+        self.until(lambda: not broker.api("commitlog/entries", topic="greetings")["items"], "the log file to be freed")
+        self.open()
+        segment, = broker.api("segments", topic="greetings", partition=0)["items"]
+        self.expect(f"greetings-0, offset 0 is now in {segment['file']}.", "relocated")
+        self.assertEqual(self.texts(".stats dd")[1:4], ["1 +1 not shown", "1 +2 not shown", f"{segment['size_bytes']} B"])
+        self.assertEqual([self.count(each) for each in (".map .folded", ".map .queue", ".map .file")], [1, 1, 1])
+        self.assertRegex(self.evaluate("document.querySelector('.map').textContent"), "^CommitLog.*ConsumeQueues.*next offset 1empty.*Segments")
+        self.click("greetings-0, offset 0")
+        self.expect("hello")
+        self.browser.back()
+        self.click(".map .folded", By.CSS_SELECTOR)
+        self.until(lambda: self.texts(".stats dd")[1:3] == ["2", "3"], "the internal topic to be counted")
+        broker.produce("greetings", 0, batch([(None, b"again", None)]))
+        self.open()
+        self.expect("1 of 1 in this row")
+        self.assertEqual([self.count(each) for each in (".notice", ".map .folded", ".map path")], [0, 0, 1])
+
+    def test_queues_are_drawn_below_a_log_whose_batches_are_all_relocated(self) -> None:
+        fill_shop(self.start())
+        self.broker.relocate(*SHOP)
+        self.open("storage?topic=orders,clicks")
+        self.expect("These records have been relocated", "all_relocated")
+        self.assertEqual([self.count(each) for each in (".map .folded", ".map .queue", ".map path")], [0, 5, 0])
+        self.assertEqual(self.texts(".stats dd")[1:3], ["2 +2 not shown", "5 +3 not shown"])
 
     def test_labels_tell_topics_with_long_and_similar_names_apart(self) -> None:
         def labels(topics):

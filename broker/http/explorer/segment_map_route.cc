@@ -106,13 +106,19 @@ boost::asio::awaitable<void> add_mapped_partition(const ExplorerSources& sources
   if (partition == nullptr) co_return;  // it was deleted or moved during this request
   const std::vector<StoredSegment> segments = sources.segments(*mapped.topic, *partition);
   const storage::RelocationTable& table = relocation_table_of(partition->store());
-  NewestBatches batches(partition->log_start(), table.entry(partition->place().stored).boundary);
+  const storage::Offset boundary = table.entry(partition->place().stored).boundary;
+  NewestBatches batches(partition->log_start(), boundary);
+  json::value queue;
+  if (commit_log_of(partition->store()) != nullptr)
+    queue = json::object{{"base_offset", std::max(boundary, partition->log_start()).value},
+                         {"end_offset", partition->view().end.value}};
   protocol::Result<void> collected = protocol::ok();
   const auto collect = [&] { collected = batches.collect(segments); };
   boost::system::error_code error = co_await partition->store().disk().finish(collect);
   if (!error && collected.has_error()) error = collected.error();
   items.emplace_back(json::object{{"topic", mapped.topic->name},
                                   {"partition", mapped.index},
+                                  {"queue", std::move(queue)},
                                   {"error", error ? json::value(error.message()) : json::value()},
                                   {"batches", batches.oldest_first()}});
 }

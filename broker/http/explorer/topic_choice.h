@@ -11,8 +11,8 @@
 
 namespace braid::broker {
 
-/// The topics that a map shows: those of the parameter `topic`, separated by commas, or else all. `internal=false`
-/// leaves the broker's own out of all.
+/// The topics that a map or a list shows: those of the parameter `topic`, separated by commas, or else all.
+/// `internal=false` leaves the broker's own out of all.
 class TopicChoice {
  public:
   explicit TopicChoice(UrlQuery& query);

@@ -12,6 +12,7 @@
 #include "broker/http/explorer/response.h"
 #include "broker/http/explorer/routes.h"
 #include "broker/http/explorer/serialization.h"
+#include "broker/http/explorer/topic_choice.h"
 #include "broker/partition/read/offset_lookup.h"
 #include "broker/partition/read/tier_status.h"
 #include "broker/partition/read/visibility.h"
@@ -93,11 +94,13 @@ json::object topic_json(const TopicTotals& totals) {
 
 HttpReply topics_response(std::span<const TopicTotals> topics, ListPage& page) {
   std::int64_t size_bytes = 0;
+  std::int64_t partitions = 0;
   for (const TopicTotals& totals : topics) {
+    partitions += totals.topic->partition_count;
     size_bytes += totals.size_bytes;
     if (page.selects_next()) page.add(topic_json(totals));
   }
-  return page.finish({{"size_bytes", size_bytes}});
+  return page.finish({{"size_bytes", size_bytes}, {"partitions", partitions}});
 }
 
 json::object config_json(const ConfigLine& line) {
@@ -161,17 +164,17 @@ boost::asio::awaitable<HttpReply> get_broker(const ExplorerSources& sources, Url
 
 boost::asio::awaitable<HttpReply> get_topics(const ExplorerSources& sources, UrlQuery query) {
   ListPage page(query);
-  const auto name = query.text("topic");
+  const TopicChoice choice(query);
   const std::string filter = query.text("filter").value_or("");
   const std::string order = query.text("sort").value_or("name");
   if (order != "name" && order != "size") query.reject("parameter sort must be name or size");
-  if (const auto rejection = sources.validate(query, name)) co_return *rejection;
+  if (const auto rejection = choice.validate(sources, query)) co_return *rejection;
 
   const auto image = sources.node.metadata.image();
   std::vector<TopicTotals> topics;
   Pacer pacer;
   for (const auto& topic : image->by_name) {
-    if ((name && topic->name != *name) || topic->name.find(filter) == std::string::npos) continue;
+    if (!choice.includes(topic->name) || topic->name.find(filter) == std::string::npos) continue;
     if (!sources.may_describe(topic_resource(topic->name))) continue;
     TopicTotals totals{
         .topic = topic.get(),

@@ -22,7 +22,8 @@
  *   last_stable_offset: number, segment_count: number, segments: Segment[], schedule: Schedule | null, tiering: Tiers | null}} Partition
  * @typedef {{file: string, position: number, end_position: number, served_bytes: number, served_topics: {topic: string, size_bytes: number}[]}} LogFile
  * @typedef {{file: string, file_position: number, size_bytes: number, base_offset: number, end_offset: number, live: boolean, relocated: boolean}} SegmentBatch
- * @typedef {{topic: string, partition: number, error: string | null, batches: SegmentBatch[]}} MappedPartition
+ * @typedef {{topic: string, partition: number, queue: {base_offset: number, end_offset: number} | null,
+ *   error: string | null, batches: SegmentBatch[]}} MappedPartition
  * @typedef {{total: number, items: MappedPartition[]}} SegmentMap
  * @typedef {{position: number, size_bytes: number, type: string, topic: string | null, partition: number,
  *   base_offset: number, end_offset: number, live: boolean, relocated: boolean}} Entry
@@ -70,7 +71,7 @@
  *   broker: Broker,
  *   brokers: Page<Registration> & {controller: number, partitions: number, under_replicated: number, offline: number, reassigning: number},
  *   replicas: Page<Assignment>,
- *   topics: Page<Topic> & {size_bytes: number},
+ *   topics: Page<Topic> & {size_bytes: number, partitions: number},
  *   configs: Page<Config>,
  *   partitions: Page<Partition>,
  *   segments: Page<Segment>,

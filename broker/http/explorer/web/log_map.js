@@ -5,7 +5,7 @@ import { count, offsets, size } from "./format.js";
 import { byName, fittingLabel } from "./labels.js";
 import { BLOCK_GAP, BLOCK_WIDTH_MIN, LEFT, ROW_HEIGHT, WIDTH, block, fate, fill, isRetained, owner } from "./map.js";
 
-/** @import { Entry } from "./api.js" */
+/** @import { Entry, MappedPartition } from "./api.js" */
 /** @import { Labels } from "./labels.js" */
 /** @import { Layer } from "./map.js" */
 /** @typedef {{entry: Entry, x: number, width: number}} Block */
@@ -17,6 +17,7 @@ const QUEUES_MAX = 8;
 const POINTER_HEIGHT = 96;
 const QUEUE_HEIGHT = 68;
 const FOLD_WIDTH = 4;
+const LAYER_GAP = 10;
 
 /** @param {Entry} entry */
 function describe(entry) {
@@ -55,6 +56,37 @@ function layOut(entries, folds) {
 }
 
 /**
+ * The box of a ConsumeQueue, without its units.
+ * @param {{topic: string | null, partition: number}} partition
+ * @param {string} caption
+ * @param {{x: number, y: number, width: number}} box
+ * @param {Labels} labels
+ */
+function queueFrame(partition, caption, { x, y, width }, labels) {
+  const name = `${partition.topic}-${partition.partition}`;
+  return svg("g", { "data-owner": name }, svg("title", {}, name),
+    svg("rect", { class: "queue", x, y, width, height: QUEUE_HEIGHT, rx: 6 }),
+    svg("text", { class: "name", x: x + 8, y: y + 42 }, fittingLabel(labels, partition, width - 8)),
+    svg("text", { x: x + 8, y: y + 58 }, caption));
+}
+
+/**
+ * Spreads queues over the map's width, beside their heading.
+ * @template T
+ * @param {T[]} queues
+ * @param {{y: number, caption: string}} heading
+ * @param {(queue: T, box: {x: number, y: number, width: number}) => SVGElement[]} draw
+ */
+function queueRow(queues, { y, caption }, draw) {
+  const step = (WIDTH - LEFT + 7) / queues.length;
+  return [
+    svg("text", { class: "name", x: 0, y: y + 30 }, "ConsumeQueues"),
+    svg("text", { x: 0, y: y + 46 }, caption),
+    ...queues.flatMap((queue, index) => draw(queue, { x: LEFT + index * step, y, width: step - 8 })),
+  ];
+}
+
+/**
  * @param {Block[]} blocks The entries of one partition.
  * @param {{x: number, y: number, width: number}} box
  * @param {Labels} labels
@@ -71,11 +103,7 @@ function drawQueue(blocks, { x, y, width }, labels) {
       rectangle(target.entry, { x: left, y: y + 8, width: step * 0.84, height: 16 }),
     ];
   });
-  const box = svg("g", { "data-owner": name }, svg("title", {}, name),
-    svg("rect", { class: "queue", x, y, width, height: QUEUE_HEIGHT, rx: 6 }),
-    svg("text", { class: "name", x: x + 8, y: y + 42 }, fittingLabel(labels, first, width - 8)),
-    svg("text", { x: x + 8, y: y + 58 }, `offset ${count(first.base_offset)}`));
-  return [box, ...units];
+  return [queueFrame(first, `offset ${count(first.base_offset)}`, { x, y, width }, labels), ...units];
 }
 
 /**
@@ -87,12 +115,26 @@ function drawQueue(blocks, { x, y, width }, labels) {
 function drawQueues(row, y, labels) {
   const names = [...new Set(row.map(({ entry }) => owner(entry)).reverse())];
   const shown = names.slice(0, QUEUES_MAX).sort(byName);
-  const step = (WIDTH - LEFT + 7) / shown.length;
-  return [
-    svg("text", { class: "name", x: 0, y: y + 30 }, "ConsumeQueues"),
-    svg("text", { x: 0, y: y + 46 }, `${shown.length} of ${names.length} in this row`),
-    ...shown.flatMap((name, index) => drawQueue(row.filter(({ entry }) => owner(entry) === name), { x: LEFT + index * step, y, width: step - 8 }, labels)),
-  ];
+  return queueRow(shown, { y, caption: `${shown.length} of ${names.length} in this row` },
+    (name, box) => drawQueue(row.filter(({ entry }) => owner(entry) === name), box, labels));
+}
+
+/**
+ * Draws the queues of partitions that have segments, for a map on which no entry has a pointer.
+ * @param {MappedPartition[]} partitions
+ * @param {number} y
+ * @param {Labels} labels
+ */
+function drawRelocatedQueues(partitions, y, labels) {
+  const shown = partitions.slice(0, QUEUES_MAX).sort((a, b) => byName(`${a.topic}-${a.partition}`, `${b.topic}-${b.partition}`));
+  return queueRow(shown, { y, caption: "of the rows below" }, (partition, box) => {
+    const queue = partition.queue ?? { base_offset: 0, end_offset: 0 };
+    const units = Math.max(0, queue.end_offset - queue.base_offset);
+    return [
+      queueFrame(partition, `next offset ${count(queue.end_offset)}`, box, labels),
+      svg("text", { x: box.x + 8, y: y + 20 }, units > 0 ? `${count(units)} in the log` : "empty: relocated"),
+    ];
+  });
 }
 
 /**
@@ -122,12 +164,43 @@ function drawEntries(row, y, folds, labels) {
 }
 
 /**
+ * Adds the queues of `relocated` below a layer without queues.
+ * @param {Layer} log
+ * @param {MappedPartition[]} relocated
+ * @param {Labels} labels
+ * @returns {Layer}
+ */
+function aboveRelocatedQueues(log, relocated, labels) {
+  if (relocated.length === 0) return log;
+  const top = log.height + LAYER_GAP;
+  return { nodes: [...log.nodes, ...drawRelocatedQueues(relocated, top, labels)], height: top + QUEUE_HEIGHT };
+}
+
+/**
+ * A log that holds none of the chosen batches, as one folded block.
+ * @param {MappedPartition[]} relocated
+ * @param {Labels} labels
+ * @param {string} href The map of all entries.
+ * @returns {Layer}
+ */
+export function foldedLogLayer(relocated, labels, href) {
+  const nodes = [
+    svg("text", { class: "name", x: 0, y: 15 }, "CommitLog"),
+    svg("a", { class: "folded", href },
+      svg("rect", { x: LEFT, y: 0, width: WIDTH - LEFT - BLOCK_GAP, height: ROW_HEIGHT - 4, rx: 2, fill: "var(--line)" }),
+      svg("text", { class: "name", x: LEFT + 8, y: 15 }, "Only other entries are left here. Select to show them.")),
+  ];
+  return aboveRelocatedQueues({ nodes, height: ROW_HEIGHT }, relocated, labels);
+}
+
+/**
  * @param {Entry[]} entries At least one, in log order.
  * @param {Labels} labels
  * @param {boolean} isFiltered Whether other entries may lie between them.
+ * @param {MappedPartition[]} relocated Their queues are drawn if the last row has no live entry.
  * @returns {Layer}
  */
-export function logLayer(entries, labels, isFiltered) {
+export function logLayer(entries, labels, isFiltered, relocated) {
   const folds = foldsOf(isFiltered ? entries : []);
   const rowCount = Math.ceil(entries.length / ROW_ENTRIES);
   const perRow = Math.ceil(entries.length / rowCount);
@@ -137,7 +210,7 @@ export function logLayer(entries, labels, isFiltered) {
     ...drawEntries(row, index * ROW_HEIGHT, folds, labels),
   ]);
   const queued = rows[rowCount - 1].filter(({ entry }) => entry.live);
-  if (queued.length === 0) return { nodes, height: rowCount * ROW_HEIGHT };
+  if (queued.length === 0) return aboveRelocatedQueues({ nodes, height: rowCount * ROW_HEIGHT }, relocated, labels);
   const queuesTop = rowCount * ROW_HEIGHT + POINTER_HEIGHT;
   return { nodes: [...nodes, ...drawQueues(queued, queuesTop, labels)], height: queuesTop + QUEUE_HEIGHT };
 }

@@ -1,10 +1,10 @@
 // The storage page: a map of the broker's layout, the CommitLog's files, and the partitions that have segments.
 
 import { get } from "./api.js";
-import { address, badge, bar, button, card, code, empty, html, link, pager, stateBadge, stats, table, topicLink } from "./components.js";
+import { address, badge, bar, button, card, code, empty, html, isReadable, link, pager, stateBadge, stats, table, topicLink } from "./components.js";
 import { colour, count, offsets, size } from "./format.js";
 import { labelsOf } from "./labels.js";
-import { ROW_ENTRIES, logLayer } from "./log_map.js";
+import { ROW_ENTRIES, foldedLogLayer, logLayer } from "./log_map.js";
 import { isRetained, storageMap } from "./map.js";
 import { legend, mapControls, mapFilter } from "./map_controls.js";
 import { segmentHeading, segmentLayer } from "./segment_map.js";
@@ -49,6 +49,24 @@ const batchesOf = ({ items }) => items.flatMap(({ topic, partition, batches }) =
 const coverage = ({ items, total }) => `The newest batches of ${items.length} of ${count(total)} ${total === 1 ? "partition" : "partitions"}.`;
 
 /**
+ * Says where the records are now, with the newest as the example. Null unless the partitions have none left in the log.
+ * @param {SegmentMap} segments
+ * @param {boolean} isHybrid
+ */
+function relocationNotice(segments, isHybrid) {
+  const [newest] = segments.items.filter(({ batches }) => batches.at(-1)?.live);
+  const batch = newest?.batches.at(-1);
+  if (!batch || segments.items.some(({ queue }) => queue && queue.end_offset > queue.base_offset)) return null;
+  const { topic, partition } = newest;
+  const offset = batch.end_offset - 1;
+  const name = `${topic}-${partition}, offset ${count(offset)}`;
+  return html("p", { class: "notice" },
+    "These records have been relocated: ", isReadable(topic) ? link("trace", { topic, partition, offset }, name) : name, " is now in ", code(batch.file), ". ",
+    `The broker moves ${isHybrid ? "small batches, and " : ""}all live records of a CommitLog file that it frees, for example to erase deleted records in it. `,
+    "New records appear in the log first.");
+}
+
+/**
  * The map of the shared log and the hybrid. The shared log has segments only where space was freed or a topic compacted.
  * @param {Query} query
  * @param {Broker} broker
@@ -61,16 +79,19 @@ async function logMapCard(query, broker) {
   const rows = segments.total > 0 ? LOG_ROWS.aboveSegments : LOG_ROWS.alone;
   const { items, next } = await get("commitlog/entries", { directory, ...filter, before: query.before, limit: rows * ROW_ENTRIES });
   const labels = mapLabels(items, segments);
-  const layers = items.length > 0 ? [logLayer(items, labels, Boolean(filter.topic) || filter.internal === "false")] : [];
+  const isWholeLog = !next && !query.before;
+  const layers = items.length > 0 ? [logLayer(items, labels, Boolean(filter.topic) || filter.internal === "false", segments.items)] : [];
+  if (items.length === 0 && segments.total > 0) layers.push(foldedLogLayer(segments.items, labels, address("storage", { directory: query.directory, internal: "true" })));
   if (segments.total > 0) layers.push(segmentHeading(`Relocated records, in files of their own partition. ${coverage(segments)}`), segmentLayer(segments.items, labels));
   else if (isHybrid) layers.push(segmentHeading("None yet. Small batches are relocated once the broker has written half of its write buffer (commitlog.tail.bytes)."));
   const title = isHybrid || segments.total > 0 ? "CommitLog and segments" : "CommitLog";
   const map = storageMap(title, layers);
   for (const node of map.querySelectorAll(`[data-position="${Number(query.selected)}"]`)) node.classList.add("selected");
   const hint = isHybrid ? "All partitions write to one log, and small batches are later relocated to segments." : "All partitions share one log, and one fsync.";
-  const whyEmpty = segments.total > 0 ? "These records have been relocated from the CommitLog to segments. New ones appear here first." : nothingToDraw(query);
   return mapCard(query, title, `${hint} ${BLOCK_HINT}`,
-    items.length === 0 && empty(next || query.before ? "This part of the log has no entry to show." : whyEmpty),
+    items.length === 0 && !isWholeLog && empty("This part of the log has no entry to show."),
+    items.length === 0 && isWholeLog && segments.total === 0 && empty(nothingToDraw(query)),
+    !query.before && !items.some((item) => item.live) && relocationNotice(segments, isHybrid),
     layers.length > 0 && html("div", { class: "scroll" }, map),
     html("div", { class: "row" }, legend(query, [...items, ...batchesOf(segments)], labels),
       next && button("storage", { ...query, ...next }, "Older"),
@@ -169,17 +190,24 @@ function directoriesCard(query, broker) {
 }
 
 /**
+ * A count of what the map covers, with the rest of the broker's total beside it.
+ * @param {number} shown
+ * @param {number} total
+ */
+const shownCount = (shown, total) => html("span", {}, count(shown), total > shown && html("small", {}, ` +${count(total - shown)} not shown`));
+
+/**
  * @param {Query} query
  * @param {Broker} broker
  */
 export async function storagePage(query, broker) {
   const hasCommitLog = broker.layout === "commitlog";
-  const topics = await get("topics", { limit: 1 });
+  const topics = await get("topics", { ...mapFilter(query), limit: 1 });
   return [
     stats({
       Layout: LAYOUT_NAMES[broker.design],
-      Topics: count(broker.topics),
-      Partitions: count(broker.partitions),
+      Topics: shownCount(topics.total, broker.topics),
+      Partitions: shownCount(topics.partitions, broker.partitions),
       [broker.clustered ? "Record data on this broker" : "Record data"]: size(topics.size_bytes),
       "Default flush mode": broker.flush_mode,
     }),

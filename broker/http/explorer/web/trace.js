@@ -21,7 +21,7 @@ function commitLogSteps({ topic, directory, queue, entry, record }) {
   return [
     card("ConsumeQueue",
       queue.format === "compact" ? "A search finds the 32-byte entry of the offset's batch." : "The offset is an index into an array of 20-byte units.",
-      facts({ File: code(queue.file), Byte: `${byte}${queue.flushed ? "" : " (in memory, not flushed yet)"}` }),
+      facts({ File: code(queue.file), Byte: `${byte}${queue.flushed ? "" : " (read from memory; the file is at most a copy)"}` }),
       table(queue.units, [
         ["Offset", ({ offset }) =>
           (offset === record.offset ? html("mark", {}, count(offset)) : link("trace", { topic, partition: record.partition, offset }, count(offset)))],
