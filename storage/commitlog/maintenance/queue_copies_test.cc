@@ -274,13 +274,17 @@ TEST_F(QueueCopiesTest, AFullDiskDeletesThemButNoWrittenQueue) {
   for (int batch = 0; batch < 30; ++batch) append(written);
   idle();
   ASSERT_TRUE(store.close_and_open());
-  const std::uint64_t plenty = std::exchange(space.available_bytes, 0);
-  store.files().plan({.operation = Operation::kWrite, .path_prefix = "checkpoint/", .error = ENOSPC});
-  store.store().background().checkpoints().request();
+  const PartitionId filling = store.create("__filling");
+  store.settle(now_ms);
+  const std::uint64_t plenty = std::exchange(space.available_bytes, space.total_bytes / 10);
+  store.files().plan(
+      {.operation = Operation::kAllocate, .path_prefix = "commitlog/", .for_ever = true, .error = ENOSPC});
+  for (; store.store().reserve(9000, Purpose::kProduce).has_value(); store.settle(now_ms)) store.append(filling, 8000);
   idle();
   EXPECT_EQ(store.files().list("consumequeue")->size(), 1U);
   EXPECT_EQ(count_files(), 2U);
   EXPECT_TRUE(shows("written/0"));
+  store.files().clear_faults();
   space.available_bytes = plenty;
   idle(6);
   EXPECT_TRUE(shows("short/0"));
