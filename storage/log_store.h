@@ -16,6 +16,7 @@
 #include "storage/batches/read_budget.h"
 #include "storage/env/mapping_set.h"
 #include "storage/files/file_position.h"
+#include "storage/space/purpose.h"
 #include "storage/space/reservation.h"
 #include "storage/space/segment_policy.h"
 #include "storage/types.h"
@@ -88,15 +89,6 @@ struct Progress {
   LogPosition synced;
   bool failed = false;           // a write or sync failed: neither number moves again, and the process should end
   bool waits_for_space = false;  // appended entries cannot be written until the disk has space again
-};
-
-/// A disk that fills up refuses these in order, because each leaves space for the later ones.
-enum class Purpose : std::uint8_t {
-  kProduce,    // records, which never use the reserve
-  kReplicate,  // like kProduce, with half a write buffer more, which producers cannot take
-  kCommit,     // what clients can repeat without end, such as offset commits: may use a quarter of the reserve
-  kUpkeep,     // rewrites of live state, and the rest of admitted work: may use all but the last blocks
-  kEssential,  // deletions, configuration changes, leader epochs and the end of transactions
 };
 
 struct ReadRequest {

@@ -33,43 +33,6 @@ std::vector<TopicChange> topic_changes(const MetadataImage& before, const Metada
   return changes;
 }
 
-/// Even a flood of configuration changes leaves the shared log enough blocks for a deletion and its snapshot.
-bool is_essential_config(const MetadataRecord& record, HostedStore& store) {
-  constexpr std::size_t kRecordBytesMax = 1024;  // no value that frees space is longer
-  constexpr std::int64_t kLeftBytesMax = 128 << 10;
-  const auto left_bytes = static_cast<std::size_t>(std::min(kLeftBytesMax, log_file_bytes(store) / 32));
-  return record.size() <= kRecordBytesMax && store.has_space_for(storage::Purpose::kEssential, left_bytes);
-}
-
-/// How much of a full disk's reserve the decision may use. Fails with disk_full if its new partitions do not fit
-/// beside the `backlog` of earlier decisions.
-Result<storage::Purpose> admit_decision(const MetadataDecision& decision, HostedStore& store, std::size_t backlog) {
-  constexpr std::size_t kNewPartitionBytes = 256;        // its entry in the log or the catalog, and in a snapshot
-  constexpr std::int32_t kSmallTopicPartitionsMax = 64;  // a larger topic must leave the cleaner its space
-  storage::Purpose purpose = storage::Purpose::kUpkeep;
-  for (const MetadataRecord& record : decision) {
-    protocol::Reader in(record);
-    const MetadataType type{in.i16()};
-    const std::int16_t version = in.i16();
-    // Committing an upload lets the local records go.
-    if (type == MetadataType::kTopicRemoved || (type == MetadataType::kConfig && is_essential_config(record, store)) ||
-        type == MetadataType::kRemoteTopic || type == MetadataType::kRemoteStore)
-      purpose = storage::Purpose::kEssential;
-    if (type != MetadataType::kTopic) continue;
-    protocol::Arena arena;
-    protocol::MetaTopicData topic;
-    TRY_DO(protocol::decode(in, version, arena, topic));
-    const auto count = static_cast<std::size_t>(topic.partition_count);
-    const auto share =
-        topic.partition_count > kSmallTopicPartitionsMax ? storage::Purpose::kCommit : storage::Purpose::kUpkeep;
-    // A store does not judge a size that exceeds its write buffer, as the sum may.
-    if (!store.has_space_for(share, count * kNewPartitionBytes) ||
-        (backlog > 0 && !store.has_space_for(share, (backlog + count) * kNewPartitionBytes)))
-      return make_error_code(storage::StorageErrc::disk_full);
-  }
-  return purpose;
-}
-
 template <class Record>
 bool is_removal(protocol::Reader& in) {
   const std::int16_t version = in.i16();
@@ -98,13 +61,37 @@ bool is_addition(const MetadataRecord& record) {
   }
 }
 
-/// The disk space that the decision takes, or 0 if it adds nothing.
-std::size_t added_bytes(const MetadataDecision& decision) {
-  constexpr std::size_t kRecordOverheadBytes = 256;
-  if (std::ranges::none_of(decision, is_addition)) return 0;
-  std::size_t bytes = 0;
-  for (const MetadataRecord& record : decision) bytes += record.size() + kRecordOverheadBytes;
-  return bytes;
+storage::Purpose purpose_of(const MetadataDecision& decision) {
+  constexpr std::size_t kConfigRecordBytesMax = 1024;  // no value that frees space is longer
+  if (std::ranges::any_of(decision, is_addition)) return storage::Purpose::kMetadata;
+  storage::Purpose purpose = storage::Purpose::kUpkeep;
+  for (const MetadataRecord& record : decision) {
+    const MetadataType type{protocol::Reader(record).i16()};
+    // Committing an upload lets the local records go.
+    if (type == MetadataType::kTopicRemoved || type == MetadataType::kRemoteTopic || type == MetadataType::kRemoteStore)
+      return storage::Purpose::kEssential;
+    if (type == MetadataType::kConfig && record.size() <= kConfigRecordBytesMax) purpose = storage::Purpose::kConfig;
+  }
+  return purpose;
+}
+
+/// Fails with disk_full if the decision's partitions do not fit beside the `backlog` of earlier decisions.
+Result<void> check_space_for_partitions(const MetadataDecision& decision, HostedStore& store, std::size_t backlog) {
+  const auto fit = [&](std::size_t count) {
+    return store.has_space_for(storage::Purpose::kMetadata, count * storage::kNewPartitionBytes);
+  };
+  for (const MetadataRecord& record : decision) {
+    protocol::Reader in(record);
+    if (MetadataType{in.i16()} != MetadataType::kTopic) continue;
+    const std::int16_t version = in.i16();
+    protocol::Arena arena;
+    protocol::MetaTopicData topic;
+    TRY_DO(protocol::decode(in, version, arena, topic));
+    const auto count = static_cast<std::size_t>(topic.partition_count);
+    // A store does not judge a size that exceeds its write buffer, as the sum may.
+    if (!fit(count) || (backlog > 0 && !fit(backlog + count))) return make_error_code(storage::StorageErrc::disk_full);
+  }
+  return protocol::ok();
 }
 
 }  // namespace
@@ -133,13 +120,9 @@ asio::awaitable<std::string> AppliedMetadata::open_replicas() {
 }
 
 Result<storage::LogPosition> AppliedMetadata::append(const MetadataDecision& decision) {
-  HostedStore& store = registry_.stores().metadata_store();
-  TRY(const storage::Purpose purpose, admit_decision(decision, store, replicas_->backlog_size()));
-  const std::size_t added = added_bytes(decision);
-  const std::size_t overdrawn = added == 0 || store.has_space_for(storage::Purpose::kProduce) ? 0 : added;
-  if (overdrawn > store.full_disk_allowance()) return make_error_code(storage::StorageErrc::disk_full);
-  TRY(const auto end, partition_.append(frame_metadata(decision, MetadataExtent::kUpdate, std::nullopt), purpose));
-  store.use_full_disk_allowance(overdrawn);
+  TRY_DO(check_space_for_partitions(decision, registry_.stores().metadata_store(), replicas_->backlog_size()));
+  TRY(const auto end,
+      partition_.append(frame_metadata(decision, MetadataExtent::kUpdate, std::nullopt), purpose_of(decision)));
   replay_decision(state_, decision);
   if (partition_.needs_compaction()) compact();
   publish(MetadataExtent::kUpdate);

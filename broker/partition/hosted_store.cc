@@ -16,6 +16,7 @@
 #include "protocol/base/check.h"
 #include "storage/errors.h"
 #include "storage/index/record_tag.h"
+#include "storage/limits.h"
 #include "storage/offsets/resume_advice.h"
 #include "storage/threads/store_threads.h"
 
@@ -99,7 +100,7 @@ Result<storage::Reservation> HostedStore::reserve(std::size_t bytes, storage::Pu
 }
 
 void HostedStore::note_refusal(const boost::system::error_code& error, std::size_t bytes, storage::Purpose purpose) {
-  if (purpose < storage::Purpose::kCommit && error == make_error_code(storage::StorageErrc::disk_full))
+  if (storage::is_for_records(purpose) && error == make_error_code(storage::StorageErrc::disk_full))
     refused_bytes_ = std::max(refused_bytes_, bytes);
 }
 
@@ -205,6 +206,11 @@ void HostedStore::report_read_error(const Partition& partition, Offset offset, c
                {"suppressed", std::to_string(*suppressed)}});
 }
 
+bool HostedStore::is_stuck_without_space() const {
+  constexpr std::chrono::milliseconds kTwoRetries{2 * storage::kDiskFullRetryMs};
+  return lacks_space_since_ && lane_.clock().now() - *lacks_space_since_ >= kTwoRetries;
+}
+
 LogPosition HostedStore::appended_end() const { return std::max(appended_, log().progress().written); }
 
 LogFigures HostedStore::figures() const {
@@ -295,7 +301,9 @@ void HostedStore::turn() {
   advance(written_queue_, progress.written);
   advance(synced_queue_, progress.synced);
   if (owner_.replication() != nullptr) owner_.replication()->progressed(*this);
+  if (!progress.waits_for_space) lacks_space_since_.reset();
   if (progress.waits_for_space) {
+    if (!lacks_space_since_) lacks_space_since_ = lane_.clock().now();
     written_queue_.report_full_disk();
     synced_queue_.report_full_disk();
   }

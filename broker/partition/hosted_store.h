@@ -8,6 +8,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <utility>
 
@@ -61,11 +62,6 @@ class HostedStore {
     return disk_.failed() || log().reserve(std::max(bytes, kSmallWriteBytes), purpose).error() !=
                                  make_error_code(storage::StorageErrc::disk_full);
   }
-  /// The bytes that clients may still add to the metadata until the disk has space for records again. An operator may
-  /// need a new ACL or user after offset commits have used their part, but a script must leave the cleaner its space.
-  std::size_t full_disk_allowance() const { return full_disk_allowance_; }
-  void use_full_disk_allowance(std::size_t bytes) { full_disk_allowance_ -= bytes; }
-  void renew_full_disk_allowance() { full_disk_allowance_ = kFullDiskAllowanceBytes; }
   /// The size of the largest write of records that a full disk has refused since the last call.
   std::size_t take_refused_bytes() { return std::exchange(refused_bytes_, 0); }
   /// Reserves space for a batch that the broker built, and appends it. Fails like reserve(), or with not_leader.
@@ -115,6 +111,8 @@ class HostedStore {
     on_growth_ = std::move(on_growth);
   }
 
+  /// Whether the writer has lacked space for longer than maintenance needs to free what it can.
+  bool is_stuck_without_space() const;
   /// The end of the last batch that was appended.
   storage::LogPosition appended_end() const;
   LogFigures figures() const;
@@ -129,8 +127,6 @@ class HostedStore {
     std::unique_ptr<Partition> partition;
     storage::LogPosition position;  // entries that name it are before it
   };
-
-  static constexpr std::size_t kFullDiskAllowanceBytes = 256 << 10;
 
   void note_refusal(const boost::system::error_code& error, std::size_t bytes, storage::Purpose purpose);
   /// The bookkeeping that a leader's and a follower's appends have in common.
@@ -160,9 +156,9 @@ class HostedStore {
   storage::DurationHistogram appends_us_{storage::kDurationFirstEndUs};
   storage::LogPosition appended_;                // the end of what was appended last
   storage::LogPosition appended_before_waiter_;  // when the first room waiter became the first
+  std::optional<protocol::Instant> lacks_space_since_;
   std::size_t room_waiters_ = 0;
   std::size_t refused_bytes_ = 0;
-  std::size_t full_disk_allowance_ = kFullDiskAllowanceBytes;
   bool writer_told_soon_ = false;
   bool failed_ = false;
   DiskQueue disk_;

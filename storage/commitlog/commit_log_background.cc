@@ -37,7 +37,13 @@ CommitLogBackground::CommitLogBackground(OpenShard& shard, RecoveredShard& recov
     : shard_(shard),
       queue_repair_(shard, {std::move(recovered.unchecked_queues), recovered.unchecked_slot}),
       dead_files_(shard, blocks_, std::move(recovered.freed)),
-      checkpoints_(shard, queue_formats_, recovered) {}
+      checkpoints_(shard, queue_formats_, recovered) {
+  shard_.room.watch_reserve([this] {
+    ReserveState state = space_reserve_.state();
+    state.can_free_more = state.can_free_more || checkpoints_.may_discard();
+    return state;
+  });
+}
 
 Result<void> CommitLogBackground::start(protocol::WallTime now) {
   TRY_DO(blocks_.start());
@@ -133,7 +139,8 @@ std::int64_t CommitLogBackground::reserved_log_bytes() const {
 }
 
 std::int64_t CommitLogBackground::resuming_bytes() const {
-  return 2 * reserve_bytes_for(reserved_log_bytes(), blocks_.volume());
+  const std::int64_t missing_bytes = shard_.room.kept_back(Purpose::kConfig) - blocks_.ahead_bytes();  // for a snapshot
+  return 2 * reserve_bytes_for(reserved_log_bytes(), blocks_.volume()) + std::max<std::int64_t>(missing_bytes, 0);
 }
 
 std::unique_ptr<Chore> CommitLogBackground::next_chore(Instant now) {
@@ -159,7 +166,8 @@ std::uint32_t CommitLogBackground::chore_facts() const {
          fact(kWroteQueuesLast, wrote_queues_last_) |
          fact(kFilesAwaitCheckpoint, dead_files_.needs_checkpoint(checkpoints_.freed_may_go())) |
          fact(kCheckpointEncoding, checkpoints_.is_encoding()) |
-         fact(kCheckpointOverdue, is_concurrent_ && checkpoints_.is_overdue());
+         fact(kCheckpointOverdue, is_concurrent_ && checkpoints_.is_overdue()) |
+         fact(kBlocksExhausted, blocks_.is_exhausted());
 }
 
 std::unique_ptr<StoreChore> CommitLogBackground::make_chore(ChoreKind kind) {
@@ -170,6 +178,10 @@ std::unique_ptr<StoreChore> CommitLogBackground::make_chore(ChoreKind kind) {
       return dead_files_.next_chore(checkpoints_.freed_may_go(), is_backing_off());
     case ChoreKind::kShrinkPool:
       return blocks_.shrink_pool_chore();
+    case ChoreKind::kShortenRolledFile:
+      return blocks_.shorten_rolled_chore();
+    case ChoreKind::kDiscardCheckpoints:
+      return checkpoints_.discard_chore();
     case ChoreKind::kRemoveQueues:
       return removal_chore();
     case ChoreKind::kTrimQueues:
@@ -306,7 +318,7 @@ std::unique_ptr<StoreChore> CommitLogBackground::slice_map_chore() {
 }
 
 std::unique_ptr<StoreChore> CommitLogBackground::checkpoint_chore() {
-  auto chore = checkpoints_.next_chore(dead_files_.needs_checkpoint(checkpoints_.freed_may_go()));
+  auto chore = checkpoints_.next_chore(dead_files_.needs_checkpoint(checkpoints_.freed_may_go()), now_);
   if (const auto waiting = checkpoints_.take_waiting_queues()) queue_write_out_.measured(*waiting);
   return chore;
 }

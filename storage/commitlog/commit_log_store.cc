@@ -12,9 +12,6 @@ namespace braid::storage {
 
 using protocol::check;
 
-/// A kept state up to this size, about 20 producers, is also appended on a full disk.
-constexpr std::size_t kEssentialStateBytesMax = 4096;
-
 namespace {
 
 EntryHeader header_about(const ShardPartition& partition, EntryType type, Offset base) {
@@ -44,6 +41,7 @@ Result<Created> CommitLogStore::create(const PartitionSpec& spec) {
   header.base = spec.start;
   TRY(const LogPosition end, shard_.control.append(header, encode_created(0, spec.name)));
   const PartitionId created = *shard_.state.find(spec.topic, spec.queue);
+  shard_.room.charge(Purpose::kMetadata, kNewPartitionBytes);
   queue_formats().created(created);
   return Created{created, end};
 }
@@ -86,8 +84,6 @@ LogFootprint CommitLogStore::footprint() const {
 }
 
 Result<Reservation> CommitLogStore::reserve(std::size_t bytes, Purpose purpose) {
-  if (background_.blocks().withholds_reserve(static_cast<std::int64_t>(bytes), purpose) && !shard_.progress.failed())
-    return make_error_code(StorageErrc::disk_full);
   return shard_.appender.reserve(static_cast<std::int64_t>(bytes), purpose);
 }
 
@@ -235,12 +231,8 @@ Result<LogPosition> CommitLogStore::persist_state(PartitionId partition) {
   const ShardPartition* const of = shard_.state.partition(partition);
   if (of == nullptr) return make_error_code(StorageErrc::unknown_partition);
   const Bytes payload = encode_kept_state({of->kept_as_of, of->kept()});
-  // The blocks that are kept back on a full disk must suffice for the deletions themselves.
-  if (payload.size() > kEssentialStateBytesMax) {
-    const Result<Reservation> room = reserve(entry_bytes(payload.size()), Purpose::kProduce);
-    if (room.has_error() && room.error() != make_error_code(StorageErrc::not_yet)) return room.error();
-  }
-  return shard_.control.append(header_about(*of, EntryType::kStartMoved, of->start.decided()), payload);
+  return shard_.control.append(header_about(*of, EntryType::kStartMoved, of->start.decided()), payload,
+                               Purpose::kProducerState);
 }
 
 }  // namespace braid::storage

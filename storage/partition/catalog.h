@@ -71,6 +71,13 @@ class Catalog {
   /// be repeated after a full disk.
   Result<void> commit(std::span<const CatalogEntry> entries);
 
+  /// The directories of the partitions that have been committed and not removed.
+  std::set<std::string> directories() const {
+    std::set<std::string> all;
+    for (const auto& [directory, entry] : live_) all.insert(all.end(), directory);
+    return all;
+  }
+
   RunState run_state() const { return run_state_; }
   Result<void> set_run_state(RunState state);
 

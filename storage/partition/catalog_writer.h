@@ -5,6 +5,7 @@
 #include <list>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <span>
 #include <string>
 #include <unordered_set>
@@ -31,6 +32,12 @@ class CatalogWriter {
   Result<void> apply(std::span<const PartitionChange> changes, bool create_files);
   /// Takes a checkpoint and then commits the state.
   Result<void> set_run_state(RunState state);
+
+  /// As Catalog::directories(). Waits for a running commit.
+  std::set<std::string> directories() {
+    const std::lock_guard commit_lock(commit_mutex_);
+    return catalog_.directories();
+  }
 
   /// Includes the partition in the next checkpoint.
   void mark_changed(const std::shared_ptr<PartitionLog>& log);

@@ -89,6 +89,7 @@ Result<Created> PartitionStore::create(const PartitionSpec& spec) {
       .directory = partition_directory_name(spec, name_taken), .spec = spec, .kept = {.as_of = spec.start}};
   const auto log = std::make_shared<PartitionLog>(cache_, std::move(entry));
   TRY(const LogPosition position, submit({.kind = PartitionChange::Kind::kCreate, .log = log}));
+  budget_.charge(Purpose::kMetadata, kNewPartitionBytes);
   return Created{add(log), position};
 }
 

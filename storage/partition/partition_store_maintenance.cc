@@ -18,7 +18,7 @@ PartitionStore::PartitionStore(FileSystem& files, const PartitionOptions& option
       space_reserve_(files_),
       budget_(files_, space_reserve_, options.buffer_bytes),
       catalog_writer_(files_, catalog_, pool_, budget_, options.separate_syncs_max),
-      writer_({options_, pool_, queue_, budget_, space_reserve_, catalog_writer_}),
+      writer_({files_, options_, pool_, queue_, budget_, space_reserve_, catalog_writer_}),
       recent_(options.recent_bytes) {}
 
 Result<std::unique_ptr<PartitionStore>> PartitionStore::open(FileSystem& files, const PartitionOptions& options,

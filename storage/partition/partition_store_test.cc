@@ -374,6 +374,24 @@ TEST_F(PartitionStoreTest, AFullDiskRefusesProducersAndCanBeEmptied) {
   EXPECT_EQ(store->view(id(49)).end, Offset{2});
 }
 
+TEST_F(PartitionStoreTest, DeletionsGetTheBlocksOfTheTextFilesWithoutARestart) {
+  constexpr std::int32_t kPartitions = 20;
+  for (std::int32_t queue = 1; queue < kPartitions; ++queue) create(queue);
+  expect_ok(work());
+  for (std::int32_t queue = 0; queue < kPartitions; ++queue) expect_ok(append(queue));
+  expect_ok(work());
+  expect_ok(remove_tree(files, "reserve"));
+  files.set_capacity(files.space()->total_bytes - files.space()->available_bytes);
+  for (std::int32_t queue = 0; queue < kPartitions; ++queue) {
+    store->keep_state(id(queue), Offset{2}, Bytes(1000));
+    ASSERT_TRUE(store->trim(id(queue), Offset{1}).has_value());
+  }
+  expect_ok(work());
+  EXPECT_FALSE(store->progress().waits_for_space);
+  expect_ok(lose_power());
+  EXPECT_EQ(store->view(id(kPartitions - 1)).start, Offset{1});
+}
+
 TEST_F(PartitionStoreTest, StartsAndReadsOverQuotaAndResumesAfterwards) {
   fill(4);
   files.plan({.operation = Operation::kWrite, .for_ever = true, .error = EDQUOT});

@@ -3,9 +3,12 @@
 #include <algorithm>
 #include <chrono>
 #include <iterator>
+#include <set>
+#include <string>
 #include <utility>
 
 #include "storage/errors.h"
+#include "storage/partition/partition_directory.h"
 
 namespace braid::storage {
 
@@ -64,8 +67,7 @@ Result<void> PartitionWriter::write_queued() {
     if (backlog > parts_.options.separate_syncs_max) TRY_DO(sync(SyncReason::kPeriodic));
   }
   for (; !groups_.empty(); groups_.pop_front()) {
-    Result<void> written = write_group(groups_.front());
-    if (is_disk_full(written)) written = parts_.reserve.release_until([this] { return write_group(groups_.front()); });
+    const Result<void> written = write_with_reserves(groups_.front());
     if (is_disk_full(written)) break;
     TRY_DO(written);
     must_sync = must_sync || needs_sync(groups_.front());
@@ -74,6 +76,18 @@ Result<void> PartitionWriter::write_queued() {
   const bool waits = !groups_.empty();
   if (waits_for_space_.exchange(waits) != waits) has_news_ = true;
   return must_sync || waits ? sync(SyncReason::kAcknowledgement) : protocol::ok();
+}
+
+/// On a full disk it takes the space of the reserve, and then that of the text files, which a start can rebuild.
+Result<void> PartitionWriter::write_with_reserves(WriteGroup& group) {
+  Result<void> written = write_group(group);
+  if (is_disk_full(written)) written = parts_.reserve.release_until([&] { return write_group(group); });
+  if (!is_disk_full(written) || waits_for_space_) return written;  // an earlier attempt has deleted them
+  std::set<std::string> directories = parts_.catalog.directories();
+  for (const PartitionChange& change : group.changes)  // the next attempt syncs the files of new partitions
+    if (change.kind == PartitionChange::Kind::kCreate) directories.erase(change.log->directory());
+  for (const std::string& directory : directories) TRY_DO(remove_text_files(parts_.files, directory));
+  return write_group(group);
 }
 
 Result<void> PartitionWriter::write_group(WriteGroup& group) {

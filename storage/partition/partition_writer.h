@@ -25,6 +25,7 @@ class PartitionWriter final : public ConcurrentWork {
  public:
   /// All of these must outlive the writer.
   struct Parts {
+    FileSystem& files;
     const PartitionOptions& options;
     IoPool& pool;
     WriteQueue& queue;
@@ -60,6 +61,7 @@ class PartitionWriter final : public ConcurrentWork {
   enum class SyncReason : std::uint8_t { kAcknowledgement, kPeriodic };
 
   Result<void> write_queued();
+  Result<void> write_with_reserves(WriteGroup& group);
   Result<void> write_group(WriteGroup& group);
   Result<void> write_partition(PartitionWrite& write);
   Result<void> sync_if_due(protocol::Instant now);

@@ -8,6 +8,7 @@
 #include "storage/commitlog/maintenance/space_reserve.h"
 #include "storage/env/file_system.h"
 #include "storage/log_store.h"
+#include "storage/space/admission.h"
 #include "storage/space/reservation.h"
 #include "storage/space/volume_sizes.h"
 
@@ -21,8 +22,10 @@ class WriteBudget final : public Room {
   WriteBudget(FileSystem& files, const SpaceReserve& reserve, std::size_t buffer_bytes)
       : files_(files), reserve_(reserve), buffer_bytes_(static_cast<std::int64_t>(buffer_bytes)) {}
 
-  /// Fails with not_yet or, except for Purpose::kEssential, with disk_full.
+  /// Fails as admit_write() decides.
   Result<Reservation> reserve(std::size_t bytes, Purpose purpose);
+  /// Counts bytes against the allowance of a purpose.
+  void charge(Purpose purpose, std::size_t bytes);
   /// The free space that producers may not use.
   std::int64_t headroom_bytes() const { return headroom_bytes_; }
   VolumeSizes volume() const { return volume_; }
@@ -30,18 +33,18 @@ class WriteBudget final : public Room {
   bool lacks_inodes() const { return lacks_inodes_; }
   /// Whether this much can be written without using the headroom.
   bool has_space(std::int64_t bytes) const;
-  /// Whether only the space for Purpose::kEssential is left.
+  /// Whether only the space for deletions and configuration changes is left.
   bool is_exhausted() const;
   /// Reserved bytes have been written to this many files. May wait for the disk.
   Result<void> written(std::int64_t bytes, std::size_t file_count);
   /// Updates the estimate. Waits for the disk.
   Result<void> measure();
 
-  void spent(std::size_t /*bytes*/) override {}
+  void spent(std::size_t bytes, Purpose purpose) override { charge(purpose, bytes); }
   void returned(std::size_t bytes) override;
 
  private:
-  bool fits(std::int64_t bytes, Purpose purpose) const;
+  SpaceAccount account() const;
 
   FileSystem& files_;
   const SpaceReserve& reserve_;
@@ -53,7 +56,7 @@ class WriteBudget final : public Room {
   std::int64_t pending_bytes_ = 0;     // reserved and not yet written
   std::int64_t free_bytes_ = 0;        // above the headroom, when last measured
   std::int64_t unmeasured_bytes_ = 0;  // an upper bound of what was used since
-  std::int64_t overdrawn_bytes_ = 0;   // written since a quarter of the headroom was gone
+  AllowanceUse used_;
 };
 
 }  // namespace braid::storage

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "protocol/base/check.h"
+#include "storage/space/purpose.h"
 
 namespace braid::storage {
 
@@ -14,12 +15,13 @@ class Room;
 class Reservation {
  public:
   Reservation() = default;
-  Reservation(Room* room, std::size_t bytes) : room_(room), bytes_(bytes) {}
+  Reservation(Room* room, std::size_t bytes, Purpose purpose) : room_(room), bytes_(bytes), purpose_(purpose) {}
   Reservation(Reservation&& other) noexcept
-      : room_(std::exchange(other.room_, nullptr)), bytes_(std::exchange(other.bytes_, 0)) {}
+      : room_(std::exchange(other.room_, nullptr)), bytes_(std::exchange(other.bytes_, 0)), purpose_(other.purpose_) {}
   Reservation& operator=(Reservation&& other) noexcept {
     std::swap(room_, other.room_);
     std::swap(bytes_, other.bytes_);
+    std::swap(purpose_, other.purpose_);
     return *this;
   }
   ~Reservation();
@@ -31,6 +33,7 @@ class Reservation {
  private:
   Room* room_ = nullptr;
   std::size_t bytes_ = 0;
+  Purpose purpose_ = Purpose::kProduce;
 };
 
 /// Where reservations come from. Any thread.
@@ -38,7 +41,7 @@ class Room {
  public:
   virtual ~Room() = default;
   /// `bytes` of a reservation were appended, or given back unused.
-  virtual void spent(std::size_t bytes) = 0;
+  virtual void spent(std::size_t bytes, Purpose purpose) = 0;
   virtual void returned(std::size_t bytes) = 0;
 };
 
@@ -49,7 +52,7 @@ inline Reservation::~Reservation() {
 inline void Reservation::spend(std::size_t bytes) {
   protocol::check(bytes <= bytes_, "an append stays within its reservation");
   bytes_ -= bytes;
-  if (room_ != nullptr) room_->spent(bytes);
+  if (room_ != nullptr) room_->spent(bytes, purpose_);
 }
 
 }  // namespace braid::storage

@@ -78,7 +78,9 @@ PartitionView MemoryStore::view(PartitionId partition) const {
           .kept_state = known.kept_state};
 }
 
-Result<Reservation> MemoryStore::reserve(std::size_t bytes, Purpose) { return Reservation(nullptr, bytes); }
+Result<Reservation> MemoryStore::reserve(std::size_t bytes, Purpose purpose) {
+  return Reservation(nullptr, bytes, purpose);
+}
 
 Appended MemoryStore::append(PartitionId partition, const Batch& batch, Reservation& reservation) {
   Partition* const to = living(partition);

@@ -52,10 +52,7 @@ DiskHealth::Sample DiskMonitor::sample() {
       .has_queued_work = store_.log().background().wants_write_out() || stores_.room_is_awaited(store_.mask()),
       .for_records = probe(std::max(probe_bytes, refused_bytes_), storage::Purpose::kProduce),
       .for_metadata = probe(kDiskProbeBytes, storage::Purpose::kEssential)};
-  if (taken.for_records == DiskHealth::Space::kGranted) {
-    refused_bytes_ = 0;
-    store_.renew_full_disk_allowance();
-  }
+  if (taken.for_records == DiskHealth::Space::kGranted) refused_bytes_ = 0;
   return taken;
 }
 

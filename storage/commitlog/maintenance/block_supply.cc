@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/commitlog/maintenance/file_end.h"
 #include "storage/commitlog/maintenance/limits.h"
 #include "storage/commitlog/maintenance/state_snapshot.h"
 #include "storage/commitlog/state/checkpoint.h"
@@ -94,9 +95,10 @@ std::int64_t BlockSupply::ahead_bytes_max() const {
 
 std::int64_t BlockSupply::target_bytes() const {
   if (reserve_.is_released()) {
+    const ReserveState reserve = reserve_.state();
     const std::int64_t for_commits =
-        std::min(shard_.room.wanted_bytes(Purpose::kCommit), ahead_bytes() + reserve_.surplus_bytes());
-    return std::max({shard_.room.kept_back(), for_commits, shard_.room.wanted_bytes(Purpose::kUpkeep)});
+        std::min(shard_.room.wanted_bytes(Purpose::kCommit), ahead_bytes() + reserve.left_bytes - reserve.floor_bytes);
+    return std::max({shard_.room.kept_back(), for_commits, shard_.room.wanted_bytes(Purpose::kProducerState)});
   }
   const std::int64_t wanted = zeroing_.is_active() ? std::min(appended_bytes_, kZeroedLeadBytesMax) : appended_bytes_;
   const std::int64_t ahead = std::clamp(wanted, shard_.options.prepared_bytes_min, ahead_bytes_max());
@@ -112,9 +114,29 @@ std::int64_t BlockSupply::ahead_bytes() const {
   return std::max(prepared.value - file_end.value - kSuperblockBytes, in_this_file);
 }
 
-bool BlockSupply::withholds_reserve(std::int64_t bytes, Purpose purpose) const {
-  if (!reserve_.is_released() || purpose > Purpose::kCommit) return false;
-  return purpose < Purpose::kCommit || reserve_.surplus_bytes() + ahead_bytes() - shard_.room.kept_back() < bytes;
+// An eighth of the essential blocks is left for deletions beside the snapshot, whatever else is written.
+void BlockSupply::keep_back(std::int64_t snapshot_bytes) {
+  const std::int64_t essential_bytes = shard_.options.essential_bytes;
+  const std::int64_t bytes = std::min(essential_bytes / 8 * 7 + snapshot_bytes, shard_.geometry.file_bytes / 4);
+  shard_.room.keep_back(std::max(essential_bytes, bytes));
+}
+
+// The pieces of a snapshot can use the blocks of both files.
+bool BlockSupply::has_blocks_for_snapshot(std::int64_t bytes) const {
+  const LogPosition end = shard_.geometry.entry_after(shard_.tail.end());
+  const std::int64_t in_this_file = shard_.room.prepared_in_file(end).value - end.value;
+  const std::int64_t in_next_file = shard_.room.prepared().value - shard_.geometry.next_file(end).value;
+  return in_this_file + std::max<std::int64_t>(in_next_file, 0) >=
+         std::min(bytes, shard_.room.kept_back(Purpose::kConfig));
+}
+
+/// Whether less than `bytes_min` is ahead, or less than a refused write of this or a later purpose needs.
+bool BlockSupply::lacks_blocks(Purpose purpose, std::int64_t bytes_min) const {
+  return ahead_bytes() < std::max(bytes_min, shard_.room.wanted_bytes(purpose));
+}
+
+bool BlockSupply::is_exhausted() const {
+  return failed_without_reserve_ && lacks_blocks(Purpose::kConfig, shard_.room.kept_back(Purpose::kConfig));
 }
 
 /// The end of the prepared blocks, or the next file once the active one has all the blocks that it should get.
@@ -178,7 +200,10 @@ std::unique_ptr<StoreChore> BlockSupply::allocate_chore(std::int64_t missing_byt
   if (wanted.begin == prepared) {
     const std::int64_t pieces = std::min(missing_bytes, kAllocatedPieceBytesMax) / piece_bytes;
     const LogPosition several{wanted.end.value + std::max<std::int64_t>(pieces - 1, 0) * piece_bytes};
-    const LogPosition file_end{geometry.file_of(prepared).value + file_bytes()};
+    // The file after the active one must hold all that is kept back, even beyond the size at which files are closed.
+    const bool is_active = geometry.file_of(prepared) == geometry.file_of(shard_.tail.end());
+    const std::int64_t size = is_active ? file_bytes() : std::max(file_bytes(), shard_.room.kept_back());
+    const LogPosition file_end{geometry.file_of(prepared).value + round_down(size, kBlockBytes)};
     wanted.end = std::max(wanted.end, std::min(several, file_end));
   }
   const LogPosition written = shard_.progress.written();
@@ -189,6 +214,7 @@ std::unique_ptr<StoreChore> BlockSupply::allocate_chore(std::int64_t missing_byt
       std::make_unique<AllocateBlocks>(shard_.files, wanted, piece(prepared, piece_bytes), volume_, unwritten_bytes);
   chore->then([this, &done = *chore](bool disk_full) {
     allocation_failed_ = disk_full;
+    failed_without_reserve_ = disk_full && reserve_.held_bytes() == 0;
     volume_ = done.volume();
     if (disk_full) return;
     reserve_.note_used(done.allocated().end.value - done.allocated().begin.value);
@@ -236,11 +262,7 @@ std::unique_ptr<StoreChore> BlockSupply::space_chore() {
 /// Releases the part of the reserve that belongs to the purpose that is running out of blocks.
 std::unique_ptr<StoreChore> BlockSupply::release_chore() {
   const std::int64_t essential_bytes = shard_.options.essential_bytes;
-  const std::int64_t ahead = ahead_bytes();
-  const auto lacks_blocks = [&](Purpose purpose, std::int64_t bytes_min) {
-    return ahead < std::max(bytes_min, shard_.room.wanted_bytes(purpose));
-  };
-  if (reserve_.held_bytes() > 0 && lacks_blocks(Purpose::kUpkeep, essential_bytes / 4))
+  if (reserve_.held_bytes() > 0 && lacks_blocks(Purpose::kProducerState, shard_.room.kept_back(Purpose::kConfig)))
     return std::make_unique<FreeSpace>([this] { return reserve_.release(); });
   if (reserve_.held_bytes() > reserve_.floor_bytes() &&
       lacks_blocks(Purpose::kCommit, shard_.room.kept_back() - essential_bytes / 8))
@@ -276,10 +298,19 @@ std::unique_ptr<StoreChore> BlockSupply::roll_chore(LogPosition file) {
   return chore;
 }
 
+// Those blocks include the ones that were kept back. Sealing the file frees them too, but needs space for a slice map.
+std::unique_ptr<StoreChore> BlockSupply::shorten_rolled_chore() {
+  if (!closed_file_ || shard_.geometry.next_file(*closed_file_) > shard_.progress.synced()) return nullptr;
+  const ClosedFile closed{shard_.geometry, shard_.identity.seed, *std::exchange(closed_file_, std::nullopt), false};
+  if (!shard_.state.files().contains(closed.position) || !shard_.files.state(closed.position).is_rolled) return nullptr;
+  return std::make_unique<FreeSpace>([&files = shard_.files, closed] { return clear_file_end(files, closed); });
+}
+
 void BlockSupply::finish_roll(LogPosition file, LogPosition allocated) {
   const bool is_active = shard_.tail.end() > file && shard_.geometry.file_of(shard_.tail.end()) == file;
   if (!is_active || shard_.progress.failed() || !shard_.room.skip_to_next_file(allocated)) return;
   close_file_();
+  closed_file_ = file;
   // The log also passes the reused files that are prepared ahead, because only closing them removes their old records.
   const LogPosition active = shard_.geometry.next_file(file);
   for (LogPosition ahead = active; ahead < allocated; ahead = shard_.geometry.next_file(ahead))

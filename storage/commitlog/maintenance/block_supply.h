@@ -32,11 +32,10 @@ class BlockSupply {
     appended_bytes_ += bytes;
     zeroing_.appended(bytes);
   }
-  /// So much is kept back besides half of what always is, as far as a log file allows.
-  void keep_back(std::int64_t bytes) {
-    shard_.room.keep_back(std::max(shard_.options.essential_bytes, std::min(shard_.options.essential_bytes / 2 + bytes,
-                                                                            shard_.geometry.file_bytes / 4)));
-  }
+  /// Keeps the blocks for a snapshot of this size from all but essential writes, as far as a log file allows.
+  void keep_back(std::int64_t snapshot_bytes);
+  /// Whether the blocks exist that are kept back for a snapshot of this size.
+  bool has_blocks_for_snapshot(std::int64_t bytes) const;
   /// See BlockZeroing::observe().
   void observe(protocol::Instant now) { zeroing_.observe(now); }
 
@@ -48,8 +47,9 @@ class BlockSupply {
 
   /// The prepared bytes that one entry could take.
   std::int64_t ahead_bytes() const;
-  /// Whether a write must leave the released reserve to later purposes. Any thread, except for Purpose::kCommit.
-  bool withholds_reserve(std::int64_t bytes, Purpose purpose) const;
+  bool refuses_records() const { return reserve_.is_released() || shard_.room.is_disk_full(); }
+  /// The log lacks blocks for deletions, and neither the disk nor the reserve has any more.
+  bool is_exhausted() const;
   /// Less than half of what should be ahead is.
   bool is_short() const { return ahead_bytes() < target_bytes() / 2; }
   /// Null: enough is ahead.
@@ -62,6 +62,9 @@ class BlockSupply {
   /// now, the request is dropped.
   void roll(std::function<void()> close_file);
 
+  /// For a full disk: frees the unused blocks of the file that roll() has closed. Null if there is none.
+  std::unique_ptr<StoreChore> shorten_rolled_chore();
+
   /// Whether one more freed file should be kept for reuse.
   bool wants_pooled_file() const { return shard_.files.pool_size() < pool_capacity(); }
   /// Deletes the files that are in the pool now, soon.
@@ -73,6 +76,7 @@ class BlockSupply {
  private:
   Result<void> start_on_full_disk();
   Result<void> allocate_up_to(std::int64_t ahead);
+  bool lacks_blocks(Purpose purpose, std::int64_t bytes_min) const;
   std::size_t pool_capacity() const;
   std::int64_t target_bytes() const;
   std::int64_t ahead_bytes_max() const;
@@ -95,7 +99,9 @@ class BlockSupply {
   AllocateBlocks::Volume volume_;
   bool discards_pool_ = false;
   bool allocation_failed_ = false;
+  bool failed_without_reserve_ = false;  // the last allocation did
   std::optional<LogPosition> rolled_file_;
+  std::optional<LogPosition> closed_file_;  // by the last roll
   std::function<void()> close_file_;
 };
 

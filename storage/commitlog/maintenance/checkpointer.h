@@ -1,12 +1,14 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <set>
 #include <utility>
 
+#include "protocol/base/clock.h"
 #include "storage/commitlog/maintenance/queue_formats.h"
 #include "storage/commitlog/maintenance/store_chores.h"
 #include "storage/commitlog/open_shard.h"
@@ -37,7 +39,7 @@ class Checkpointer {
   std::set<LogPosition> replay_starts() const { return {slot_positions_[0], slot_positions_[1], pending_.position}; }
   /// No start needs the log files that were freed before: it reads from the checkpoint on, or, without one, what is
   /// there.
-  LogPosition freed_may_go() const { return has_no_checkpoint_ ? LogPosition{INT64_MAX} : stored_; }
+  LogPosition freed_may_go() const;
   /// True if the last checkpoint covers the whole log and every unlogged change.
   bool is_current() const { return stored_ == shard_.tail.end() && !has_unlogged_change_ && partial_ == nullptr; }
   /// True if a checkpoint should come before queue write-out, so that recovery time stays bounded.
@@ -49,9 +51,16 @@ class Checkpointer {
 
   /// Something has changed that only a checkpoint stores.
   void note_unlogged_change() { has_unlogged_change_ = true; }
-  void request() { is_requested_ = true; }
+  void request() {
+    is_requested_ = true;
+    retry_at_ = {};
+  }
   /// Null if no checkpoint is ready. `is_awaited` says that freed files wait for one.
-  std::unique_ptr<StoreChore> next_chore(bool is_awaited);
+  std::unique_ptr<StoreChore> next_chore(bool is_awaited, protocol::Instant now);
+  /// Any thread. Whether discard_chore() has a task.
+  bool may_discard() const { return may_discard_; }
+  /// Deletes both slots, because the log needs their space. A new checkpoint follows when there is space for it.
+  std::unique_ptr<StoreChore> discard_chore();
 
  private:
   std::int64_t uncovered_bytes() const { return shard_.tail.end().value - stored_.value; }
@@ -60,7 +69,9 @@ class Checkpointer {
   void begin();
   void encode_piece();
   void end_encoding();
-  std::unique_ptr<StoreChore> write_chore(bool is_awaited);
+  std::unique_ptr<StoreChore> write_chore(bool is_awaited, protocol::Instant now);
+  void abandon();
+  void note_discarded();
 
   OpenShard& shard_;
   QueueFormats& formats_;
@@ -75,11 +86,14 @@ class Checkpointer {
   std::shared_ptr<PartialCheckpoint> partial_;  // if there are several pieces
   protocol::Bytes piece_;                       // waits until the log is synced up to the checkpoint's position
   std::int64_t encoded_bytes_ = 0;
+  std::int64_t expected_bytes_ = 0;  // until the first piece is written
 
   std::optional<WaitingQueues> waiting_queues_;
   std::int64_t last_bytes_ = 0;  // of the last one that was encoded completely
   bool is_requested_ = false;
-  bool has_no_checkpoint_ = false;  // the disk had no room for one that dead files waited for
+  protocol::Instant retry_at_{};    // the disk had no space for the last one
+  bool has_no_checkpoint_ = false;  // both slots have been deleted
+  std::atomic<bool> may_discard_{true};
   bool has_unlogged_change_ = false;
 };
 

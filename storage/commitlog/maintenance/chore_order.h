@@ -11,6 +11,8 @@ enum class ChoreKind : std::uint8_t {
   kAllocateBlocks,
   kRemoveDeadFile,
   kShrinkPool,
+  kShortenRolledFile,
+  kDiscardCheckpoints,
   kRemoveQueues,
   kTrimQueues,
   kRemoveQueueFormats,
@@ -41,6 +43,7 @@ inline constexpr ChoreFacts kWroteQueuesLast = 1U << 6;
 inline constexpr ChoreFacts kFilesAwaitCheckpoint = 1U << 7;
 inline constexpr ChoreFacts kCheckpointEncoding = 1U << 8;
 inline constexpr ChoreFacts kCheckpointOverdue = 1U << 9;
+inline constexpr ChoreFacts kBlocksExhausted = 1U << 10;  // deletions lack blocks, and the reserve is gone
 }  // namespace chore_fact
 
 /// A task may run if all facts of `when` hold, and none of `unless`.
@@ -67,6 +70,11 @@ inline constexpr auto kChoreOrder = [] {
       {.kind = kTrimQueues},
       {.kind = kRemoveQueueFormats},
       {.kind = kReleaseQueueCopies, .when = kBackingOff},
+      {.kind = kShortenRolledFile, .when = kWasFull},
+      // Checkpoints only save time, but they are given up last: when an allocation has failed after all other
+      // deletions.
+      {.kind = kDiscardCheckpoints, .when = kBlocksExhausted | kBackingOff, .unless = kLogWaitsForSpace},
+      {.kind = kDiscardCheckpoints, .when = kLogWaitsForSpace},
       // On a full disk, blocks can be allocated only when the dead files that wait for a checkpoint are gone.
       {.kind = kCheckpoint, .when = kFilesAwaitCheckpoint, .unless = kBackingOff},
       {.kind = kCheckpoint, .when = kWasFull | kCheckpointEncoding, .unless = kBackingOff | kFilesAwaitCheckpoint},

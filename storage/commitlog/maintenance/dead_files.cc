@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "storage/commitlog/maintenance/file_end.h"
 #include "storage/commitlog/maintenance/limits.h"
 #include "storage/commitlog/state/slice_map.h"
 #include "storage/limits.h"
@@ -25,6 +26,18 @@ Result<void> remove_freed_file(LogFiles& files, LogPosition file, std::optional<
   return is_disk_full(removed) ? protocol::ok() : removed;
 }
 
+/// The disk space that a closed file takes, without holes and without unused blocks that are about to be truncated.
+Result<std::int64_t> measure_closed_file(LogFiles& files, const LogGeometry& geometry, LogPosition file) {
+  const auto opened = files.open(log_file_path(file), {.read_ahead = false});
+  // Recovery reports a missing file until it has been freed, so it counts as a full one.
+  if (opened.has_error())
+    return is_missing(opened.error()) ? Result<std::int64_t>(geometry.file_bytes) : opened.error();
+  TRY(const std::uint64_t allocated, (*opened)->allocated_bytes());
+  const std::optional<LogPosition> filler = files.state(file).filler;
+  return std::min(static_cast<std::int64_t>(allocated),
+                  filler ? bytes_through_filler(geometry, *filler) : geometry.file_bytes);
+}
+
 }  // namespace
 
 void DeadFiles::keep_room() {
@@ -34,10 +47,24 @@ void DeadFiles::keep_room() {
   if (measured_end_ && end.value - measured_end_->value < kSnapshotMeasuredBytes * static_cast<std::int64_t>(scale) &&
       partitions < measured_partitions_ + kSnapshotMeasuredPartitions * scale)
     return;
-  measured_end_ = end;
-  measured_partitions_ = partitions;
-  const std::int64_t bytes = StateSnapshot::bytes_of(shard_.state);
-  blocks_.keep_back(bytes + (partitions >= 10 * kSnapshotMeasuredPartitions ? bytes / 8 : 0));  // until the next look
+  measure_snapshot();
+}
+
+void DeadFiles::measure_snapshot() {
+  measured_end_ = shard_.tail.end();
+  measured_partitions_ = shard_.state.partitions().size();
+  snapshot_bytes_ = StateSnapshot::bytes_of(shard_.state);
+  const bool is_seldom_measured = measured_partitions_ >= 10 * kSnapshotMeasuredPartitions;
+  blocks_.keep_back(snapshot_bytes_ + (is_seldom_measured ? snapshot_bytes_ / 8 : 0));
+}
+
+bool DeadFiles::pays_to_free() const {
+  const std::int64_t paying_bytes = kDeadBytesPerSnapshotByte * snapshot_bytes_;
+  if (std::ssize(dying_) > kWaitingDeadFilesMax + paying_bytes / blocks_.file_bytes()) return true;
+  std::int64_t bytes = 0;
+  for (const auto& [file, file_bytes] : disk_bytes_) bytes += file_bytes;
+  return bytes >
+         (blocks_.refuses_records() ? snapshot_bytes_ + snapshot_bytes_ / kSnapshotBytesPerGainedByte : paying_bytes);
 }
 
 void DeadFiles::step(LogPosition checkpointed) {
@@ -45,13 +72,19 @@ void DeadFiles::step(LogPosition checkpointed) {
   if (freeing_ != Freeing::kNone && shard_.progress.synced() < step_position_) return;
   switch (freeing_) {
     case Freeing::kNone: {
-      if (!look_ || shard_.progress.synced() < died_position_) return;
-      look_ = false;
-      dying_ = find();
-      // A snapshot that takes more than it gives back waits until more has died.
-      const bool is_hurried = std::exchange(is_hurried_, false);
-      const std::int64_t freed_bytes = static_cast<std::int64_t>(dying_.size()) * shard_.geometry.file_bytes;
-      if (dying_.empty() || (!is_hurried && freed_bytes < StateSnapshot::bytes_of(shard_.state))) return;
+      if (look_ && shard_.progress.synced() >= died_position_) {
+        look_ = false;
+        dying_ = find();
+        std::erase_if(disk_bytes_,
+                      [this](const auto& each) { return !std::ranges::binary_search(dying_, each.first); });
+        if (dying_.empty()) is_hurried_ = false;
+        if (!dying_.empty()) measure_snapshot();
+      }
+      const bool is_hurried = is_hurried_ && !look_;
+      if (dying_.empty() || (!is_hurried && !pays_to_free())) return;
+      // A snapshot that stopped halfway would have taken the blocks of the deletions that could make it smaller.
+      if (!blocks_.has_blocks_for_snapshot(snapshot_bytes_)) return;
+      if (is_hurried) is_hurried_ = false;
       snapshot_ = StateSnapshot(dying_);
       freeing_ = Freeing::kFound;
       [[fallthrough]];
@@ -83,6 +116,8 @@ void DeadFiles::step(LogPosition checkpointed) {
     case Freeing::kCheckpoint:
       if (checkpointed < step_position_) return;
       freed_.insert(freed_.end(), dying_.begin(), dying_.end());
+      dying_.clear();
+      disk_bytes_.clear();
       freeing_ = Freeing::kNone;
       break;
   }
@@ -110,8 +145,28 @@ std::vector<LogPosition> DeadFiles::find() const {
   return {dead.begin(), dead.end()};
 }
 
+std::unique_ptr<StoreChore> DeadFiles::measure_chore() {
+  if (freeing_ != Freeing::kNone || disk_bytes_.size() == dying_.size()) return nullptr;
+  const auto sizes = std::make_shared<std::map<LogPosition, std::int64_t>>();
+  for (const LogPosition file : dying_)
+    if (!disk_bytes_.contains(file) && sizes->size() < kFilesMeasuredAtOnceMax) sizes->emplace(file, 0);
+  auto chore =
+      std::make_unique<FunctionChore>([&files = shard_.files, geometry = shard_.geometry, sizes]() -> Result<void> {
+        for (auto& each : *sizes) {
+          TRY(each.second, measure_closed_file(files, geometry, each.first));
+        }
+        return protocol::ok();
+      });
+  chore->then([this, sizes](bool disk_full) {
+    if (disk_full) return;
+    disk_bytes_.merge(*sizes);
+    step(LogPosition{0});  // the first step needs no checkpoint
+  });
+  return chore;
+}
+
 std::unique_ptr<StoreChore> DeadFiles::next_chore(LogPosition checkpointed, bool disk_is_full) {
-  if (freed_.empty() || checkpointed < freed_before_ || (was_removal_refused_ && disk_is_full)) return nullptr;
+  if (freed_.empty() || checkpointed < freed_before_ || (was_removal_refused_ && disk_is_full)) return measure_chore();
   const LogPosition file = freed_.front();  // one at a time: another chore may be due before the next
   freed_.erase(freed_.begin());
   const bool may_pool = !disk_is_full && !was_removal_refused_ && blocks_.wants_pooled_file();

@@ -1,6 +1,8 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -40,7 +42,8 @@ class DeadFiles {
   bool needs_checkpoint(LogPosition checkpointed) const {
     return freeing_ == Freeing::kCheckpoint || (!freed_.empty() && checkpointed < freed_before_);
   }
-  /// Null: none can go now. A full disk needs the space for other things than files that are kept.
+  /// Removes a freed file or measures dead ones. Null if neither is due. A full disk needs the space for other things
+  /// than files that are kept.
   std::unique_ptr<StoreChore> next_chore(LogPosition checkpointed, bool disk_is_full);
 
  private:
@@ -50,6 +53,9 @@ class DeadFiles {
   std::vector<LogPosition> find() const;
   /// On a full disk nothing goes unless there is room for a snapshot first.
   void keep_room();
+  void measure_snapshot();
+  bool pays_to_free() const;
+  std::unique_ptr<StoreChore> measure_chore();
 
   OpenShard& shard_;
   BlockSupply& blocks_;
@@ -57,10 +63,12 @@ class DeadFiles {
   bool is_hurried_ = false;
   LogPosition died_position_;
   Freeing freeing_ = Freeing::kNone;
-  std::vector<LogPosition> dying_;           // being freed
-  StateSnapshot snapshot_;                   // without them
-  LogPosition step_position_;                // must be synced before the next step
-  std::optional<LogPosition> measured_end_;  // of the log, when keep_room() last looked
+  std::vector<LogPosition> dying_;                  // waiting or being freed
+  std::map<LogPosition, std::int64_t> disk_bytes_;  // of those that have been measured
+  std::int64_t snapshot_bytes_ = 0;                 // when it was last measured
+  StateSnapshot snapshot_;                          // without them
+  LogPosition step_position_;                       // must be synced before the next step
+  std::optional<LogPosition> measured_end_;         // of the log, when keep_room() last looked
   std::size_t measured_partitions_ = 0;
   bool was_removal_refused_ = false;  // a full copy-on-write file system can refuse to unlink
   std::vector<LogPosition> freed_;    // to go,

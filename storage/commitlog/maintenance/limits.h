@@ -42,4 +42,14 @@ inline constexpr double kFreeShareForPoolMin = 0.3;
 /// The log takes the space of a released reserve in pieces of this, which leaves the rest to the cleaner.
 inline constexpr std::int64_t kFullDiskPieceBytes = std::int64_t{64} << 10;
 
+/// Dead files wait until they take this many times the space of the snapshot that frees them. The files that a snapshot
+/// fills are dead at once, so with a smaller factor each snapshot could cause the next.
+inline constexpr std::int64_t kDeadBytesPerSnapshotByte = 2;
+/// On a full disk it is enough that they exceed the snapshot by one part in this many.
+inline constexpr std::int64_t kSnapshotBytesPerGainedByte = 16;
+/// Sparse files take almost no space, so they are also freed when this many more of them wait.
+inline constexpr std::int64_t kWaitingDeadFilesMax = 64;
+/// One task measures this many files, in a few milliseconds.
+inline constexpr std::size_t kFilesMeasuredAtOnceMax = 256;
+
 }  // namespace braid::storage

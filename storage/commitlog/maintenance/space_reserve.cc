@@ -109,6 +109,14 @@ Result<void> SpaceReserve::load() {
 
 std::int64_t SpaceReserve::floor_bytes() const { return std::max(whole_bytes_ / 4 * 3, kSpaceReserveBytesMin); }
 
+ReserveState SpaceReserve::state() const {
+  const bool released = is_released();
+  return {.is_released = released,
+          .left_bytes = released ? usable_bytes_ - used_bytes_ : held_bytes(),
+          .floor_bytes = floor_bytes(),
+          .can_free_more = held_bytes() > 0};
+}
+
 /// Returns false if the file is missing or not larger, or if a copy-on-write file system has no space to truncate it.
 bool SpaceReserve::shorten(std::uint64_t bytes) {
   const auto file = files_.open(kReservePath, {.mode = OpenMode::kWrite});
@@ -147,20 +155,21 @@ std::unique_ptr<StoreChore> SpaceReserve::next_chore(std::int64_t log_bytes, Vol
       log_bytes / 4 >= kSpaceReserveBytesMin && bytes > std::min<std::int64_t>(held_bytes_, whole_bytes_);
   if (now < retry_at_ || (!is_released() && !is_too_small)) return nullptr;
   auto task = std::make_unique<GrowReserve>(files_, bytes, volume.reserve_bytes_max(), is_lent_.exchange(false));
-  task->then([this, &done = *task, bytes, now, releases = releases_.load(), used = used_bytes_](bool /*disk_full*/) {
-    // After a restart on a full disk, the task finds what the last run reserved.
-    const std::int64_t held = done.succeeded() ? bytes : done.found_bytes();
-    if (releases == releases_.load()) held_bytes_ = held;
-    if (done.succeeded()) {
-      whole_bytes_ = bytes;
-      usable_bytes_ = used_bytes_ + held;
-      restored_releases_.store(releases);
-    } else {
-      whole_bytes_ = std::max(whole_bytes_.load(), bytes);
-      usable_bytes_ = used + held + done.available_bytes();
-      retry_at_ = now + std::chrono::milliseconds(kDiskFullRetryMs);
-    }
-  });
+  task->then(
+      [this, &done = *task, bytes, now, releases = releases_.load(), used = used_bytes_.load()](bool /*disk_full*/) {
+        // After a restart on a full disk, the task finds what the last run reserved.
+        const std::int64_t held = done.succeeded() ? bytes : done.found_bytes();
+        if (releases == releases_.load()) held_bytes_ = held;
+        if (done.succeeded()) {
+          whole_bytes_ = bytes;
+          usable_bytes_ = used_bytes_ + held;
+          restored_releases_.store(releases);
+        } else {
+          whole_bytes_ = std::max(whole_bytes_.load(), bytes);
+          usable_bytes_ = used + held + done.available_bytes();
+          retry_at_ = now + std::chrono::milliseconds(kDiskFullRetryMs);
+        }
+      });
   return task;
 }
 

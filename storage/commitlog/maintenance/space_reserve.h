@@ -8,6 +8,7 @@
 #include "protocol/base/clock.h"
 #include "storage/commitlog/maintenance/store_chores.h"
 #include "storage/env/file_system.h"
+#include "storage/space/admission.h"
 #include "storage/space/volume_sizes.h"
 
 namespace braid::storage {
@@ -48,9 +49,9 @@ class SpaceReserve {
   std::int64_t held_bytes() const { return held_bytes_; }
   /// Any thread.
   std::int64_t floor_bytes() const;
-  /// Lane, while is_released(). How far the file and the free space together exceed the floor; negative below it. It is
-  /// measured with each attempt to restore the file, and note_used() keeps it current in between.
-  std::int64_t surplus_bytes() const { return usable_bytes_ - used_bytes_ - floor_bytes(); }
+  /// Any thread. While the file is released, ReserveState::left_bytes includes the free space. That is measured with
+  /// each attempt to restore the file, and note_used() keeps it current in between.
+  ReserveState state() const;
   void note_used(std::int64_t bytes) { used_bytes_ += is_released() ? bytes : 0; }
   /// Lane. A task that restores the file or grows it with the log, or null if none is due.
   std::unique_ptr<StoreChore> next_chore(std::int64_t log_bytes, VolumeSizes volume, protocol::Instant now);
@@ -65,8 +66,8 @@ class SpaceReserve {
   std::atomic<bool> is_lent_{false};
   std::atomic<std::int64_t> held_bytes_{0};
   std::atomic<std::int64_t> whole_bytes_{0};  // the size that the file has or should have
-  std::int64_t used_bytes_ = 0;
-  std::int64_t usable_bytes_ = 0;  // the value of used_bytes_ at which nothing would be left
+  std::atomic<std::int64_t> used_bytes_{0};
+  std::atomic<std::int64_t> usable_bytes_{0};  // the value of used_bytes_ at which nothing would be left
   protocol::Instant retry_at_{};
 };
 

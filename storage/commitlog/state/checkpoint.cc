@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <map>
 #include <span>
 #include <string>
@@ -344,6 +345,16 @@ Result<void> PartialCheckpoint::discard() {
   file_.reset();
   TRY_DO(remove_tree(files_, slot_path(slot_)));
   return remove_tree(files_, std::string(kPartialCheckpointPath));
+}
+
+Result<void> check_space_for_checkpoint(FileSystem& files, int slot, std::uint64_t bytes) {
+  TRY(const DiskSpace space, files.space());
+  if (space.total_bytes == 0 || bytes <= space.available_bytes / 2) return protocol::ok();
+  const auto file = files.open(slot_path(slot), {.mode = OpenMode::kRead});
+  if (file.has_error()) return is_missing(file.error()) ? file_error(ENOSPC) : file.error();
+  TRY(const std::uint64_t allocated, (*file)->allocated_bytes());
+  if (bytes > allocated + space.available_bytes / 2) return file_error(ENOSPC);
+  return protocol::ok();
 }
 
 Result<void> remove_checkpoints(FileSystem& files) {

@@ -89,6 +89,10 @@ class PartialCheckpoint {
   std::uint32_t payload_crc_ = 0;
 };
 
+/// Fails with ENOSPC unless the disk has twice the space by which the slot would grow to hold `bytes`. A checkpoint
+/// only saves time, so it leaves the other half to the log.
+Result<void> check_space_for_checkpoint(FileSystem& files, int slot, std::uint64_t bytes);
+
 /// Both slots, durably.
 Result<void> remove_checkpoints(FileSystem& files);
 

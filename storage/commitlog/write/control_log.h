@@ -19,7 +19,7 @@ class ControlLog {
   ControlLog(LogAppender& appender, const LogProgress& progress, ShardState& state)
       : appender_(appender), progress_(progress), state_(state) {}
 
-  Result<LogPosition> append(EntryHeader header, ByteView payload = {});
+  Result<LogPosition> append(EntryHeader header, ByteView payload = {}, Purpose purpose = Purpose::kEssential);
 
  private:
   LogAppender& appender_;

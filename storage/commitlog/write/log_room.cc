@@ -10,58 +10,59 @@
 namespace braid::storage {
 
 Result<Reservation> LogRoom::reserve(std::int64_t bytes, Purpose purpose) {
-  const bool is_records = purpose < Purpose::kCommit;
-  // A file may have a filler's header less; a larger one would be proof too far away (Identity::unsynced_bytes_max).
-  const std::int64_t in_file = options_.geometry.entry_bytes_max() - kEntryHeaderBytes;
-  const std::int64_t largest =
-      std::min(in_file - (is_records ? options_.essential_bytes : 0), std::max(options_.tail_bytes, kReservedBytesMax));
-  if (bytes > largest) return make_error_code(StorageErrc::too_large);
+  const ReserveState reserve_state = reserve_state_();
   const std::lock_guard lock(mutex_);
+  const SpaceAccount current = account(reserve_state);
+  // A larger one would be proof too far away (Identity::unsynced_bytes_max).
+  const std::int64_t largest =
+      std::min(current.free_bytes_max - (is_for_records(purpose) ? options_.essential_bytes : 0),
+               std::max(options_.tail_bytes, kReservedBytesMax));
+  if (bytes > largest) return make_error_code(StorageErrc::too_large);
+  used_.renew(current);
+  const Admission admission = admit_write(current, used_, purpose, bytes);
   const bool replicates = purpose == Purpose::kReplicate;
-  const std::int64_t needed = bytes + std::min(kept_from(purpose), in_file - bytes);
-  if (!blocks_suffice(needed, prepared_)) {
+  if (admission.supply_for) {
     if (replicates && !disk_full_) kept_for_replication_ = std::max(bytes, options_.tail_bytes / 8);
-    std::int64_t& refused = refused_bytes_.at(static_cast<std::size_t>(purpose));
-    refused = std::max(refused, needed);
-    return make_error_code(disk_full_ ? StorageErrc::disk_full : StorageErrc::not_yet);
+    std::int64_t& refused = refused_bytes_.at(static_cast<std::size_t>(*admission.supply_for));
+    refused = std::max(refused, admission.needed_bytes);
   }
-  if (withheld_from_ && !blocks_suffice(needed, *withheld_from_)) return make_error_code(StorageErrc::not_yet);
-  const LogPosition written_file_end = options_.geometry.next_file(written_);
-  const std::int64_t skipped = end_ > written_file_end ? written_file_end.value - usable_end(written_).value : 0;
-  const std::int64_t in_tail = end_.value - written_.value - skipped + reserved_bytes_;
-  const std::int64_t in_tail_max = options_.tail_bytes + (replicates ? options_.tail_bytes / 2 : 0);
-  if (is_records && in_tail != 0 && in_tail + bytes > in_tail_max) return make_error_code(StorageErrc::not_yet);
+  if (admission.refusal) return make_error_code(*admission.refusal);
+  if (withheld_from_ && !blocks_suffice(admission.needed_bytes, *withheld_from_))
+    return make_error_code(StorageErrc::not_yet);
   if (replicates) kept_for_replication_ -= std::min(kept_for_replication_, bytes);
   reserved_bytes_ += bytes;
-  return Reservation(this, static_cast<std::size_t>(bytes));
+  return Reservation(this, static_cast<std::size_t>(bytes), purpose);
 }
 
-/// The prepared bytes that a write must leave for the later purposes.
-std::int64_t LogRoom::kept_from(Purpose purpose) const {
-  switch (purpose) {
-    case Purpose::kProduce:
-      return kept_back_ + kept_for_replication_;
-    case Purpose::kReplicate:
-      return kept_back_;
-    case Purpose::kCommit:
-      return kept_back_ - options_.essential_bytes / 4;
-    case Purpose::kUpkeep:
-      return kept_back_ - options_.essential_bytes / 2;
-    case Purpose::kEssential:
-      break;
-  }
-  return 0;
+SpaceAccount LogRoom::account(const ReserveState& reserve_state) const {
+  const LogPosition written_file_end = options_.geometry.next_file(written_);
+  const std::int64_t skipped = end_ > written_file_end ? written_file_end.value - usable_end(written_).value : 0;
+  SpaceAccount current{.is_preallocated = true,
+                       .is_full = disk_full_,
+                       .free_bytes = free_bytes(prepared_),
+                       .free_bytes_max = options_.geometry.entry_bytes_max() - kEntryHeaderBytes,  // for a filler
+                       .kept_bytes = kept_back_,
+                       .margin_bytes = options_.essential_bytes,
+                       .replication_bytes = kept_for_replication_,
+                       .reserve = reserve_state,
+                       .buffered_bytes = end_.value - written_.value - skipped + reserved_bytes_,
+                       .buffer_bytes = options_.tail_bytes,
+                       .buffer_excess_bytes = kUnlimitedBytes};
+  // The reserve refills the blocks that are kept back, and the blocks beyond those came from it.
+  current.reserve.left_bytes += current.free_bytes - kept_back_;
+  return current;
 }
 
-bool LogRoom::blocks_suffice(std::int64_t bytes, LogPosition blocks_end) const {
-  const std::int64_t needed = reserved_bytes_ + bytes + kEntryHeaderBytes;
+/// What can be appended below `blocks_end` beside the open reservations. Negative if not even those fit.
+std::int64_t LogRoom::free_bytes(LogPosition blocks_end) const {
   const LogPosition begin = options_.geometry.entry_after(end_);
   const LogPosition file_end = options_.geometry.next_file(begin);
-  if (needed <= std::min(blocks_end, usable_end(begin)).value - begin.value) return true;
+  std::int64_t bytes = std::min(blocks_end, usable_end(begin)).value - begin.value;
   // Any of it may meet the file's end and be the first in the next file: then all has to fit there.
-  const LogPosition next{file_end.value + kSuperblockBytes};
-  const LogPosition next_end{file_end.value + options_.geometry.file_bytes};
-  return blocks_end > file_end && needed <= std::min(blocks_end, next_end).value - next.value;
+  if (blocks_end > file_end)
+    bytes =
+        std::max(bytes, std::min(blocks_end.value - file_end.value, options_.geometry.file_bytes) - kSuperblockBytes);
+  return bytes - reserved_bytes_ - kEntryHeaderBytes;
 }
 
 LogPosition LogRoom::usable_end(LogPosition position) const {
@@ -95,7 +96,17 @@ void LogRoom::prepared_in_next_file(LogPosition end) {
   extend(end);
 }
 
-void LogRoom::spent(std::size_t bytes) {
+void LogRoom::charge(Purpose purpose, std::int64_t bytes) {
+  const std::lock_guard lock(mutex_);
+  used_.charge(purpose, bytes);
+}
+
+void LogRoom::spent(std::size_t bytes, Purpose purpose) {
+  returned(bytes);
+  if (!is_for_records(purpose)) charge(purpose, static_cast<std::int64_t>(bytes));
+}
+
+void LogRoom::returned(std::size_t bytes) {
   const std::lock_guard lock(mutex_);
   reserved_bytes_ -= static_cast<std::int64_t>(bytes);
   protocol::check(reserved_bytes_ >= 0, "what is spent was reserved");
@@ -129,8 +140,8 @@ void LogRoom::extend(LogPosition end) {
 bool LogRoom::skip_to_next_file(LogPosition prepared_end) {
   const std::lock_guard lock(mutex_);
   const LogPosition end{options_.geometry.next_file(end_).value + kSuperblockBytes + kEntryHeaderBytes};
-  const std::int64_t free_bytes = std::min(prepared_end, options_.geometry.next_file(end)).value - end.value;
-  if (prepared_.value - end_.value < kEntryHeaderBytes || free_bytes < reserved_bytes_ + kEntryHeaderBytes)
+  const std::int64_t next_bytes = std::min(prepared_end, options_.geometry.next_file(end)).value - end.value;
+  if (prepared_.value - end_.value < kEntryHeaderBytes || next_bytes < reserved_bytes_ + kEntryHeaderBytes)
     return false;
   end_ = end;
   prepared_ = prepared_end;
@@ -162,9 +173,14 @@ void LogRoom::keep_back(std::int64_t bytes) {
   kept_back_ = bytes;
 }
 
-std::int64_t LogRoom::kept_back() const {
+bool LogRoom::is_disk_full() const {
   const std::lock_guard lock(mutex_);
-  return kept_back_;
+  return disk_full_;
+}
+
+std::int64_t LogRoom::kept_back(Purpose purpose) const {
+  const std::lock_guard lock(mutex_);
+  return kept_from(account({}), purpose);
 }
 
 LogPosition LogRoom::prepared() const {

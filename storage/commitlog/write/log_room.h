@@ -2,12 +2,15 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <mutex>
 #include <optional>
+#include <utility>
 
 #include "protocol/base/result.h"
 #include "storage/commitlog/format/log_geometry.h"
 #include "storage/log_store.h"
+#include "storage/space/admission.h"
 #include "storage/space/reservation.h"
 #include "storage/types.h"
 
@@ -27,11 +30,16 @@ class LogRoom final : public Room {
   LogRoom(Options options, LogPosition end)
       : options_(options), end_(end), written_(end), prepared_(end), kept_back_(options.essential_bytes) {}
 
-  /// not_yet; disk_full when the last attempt to prepare blocks found none; too_large.
-  Result<Reservation> reserve(std::int64_t bytes, Purpose purpose);
+  /// Before other threads use this object. `state` is called for each reservation, on any thread.
+  void watch_reserve(std::function<ReserveState()> state) { reserve_state_ = std::move(state); }
 
-  void spent(std::size_t bytes) override;
-  void returned(std::size_t bytes) override { spent(bytes); }
+  /// Fails as admit_write() decides, or with too_large.
+  Result<Reservation> reserve(std::int64_t bytes, Purpose purpose);
+  /// Counts bytes against the allowance of a purpose that did not reserve them.
+  void charge(Purpose purpose, std::int64_t bytes);
+
+  void spent(std::size_t bytes, Purpose purpose) override;
+  void returned(std::size_t bytes) override;
 
   /// How far the writer is; only grows.
   void written(LogPosition end);
@@ -55,20 +63,24 @@ class LogRoom final : public Room {
   bool withhold_from(LogPosition begin);
   void stop_withholding();
   void disk_full(bool full);
+  bool is_disk_full() const;
   /// So much is kept back from records from now on; less where a large batch needs it.
   void keep_back(std::int64_t bytes);
-  std::int64_t kept_back() const;
+  /// The prepared bytes that a write of this purpose must leave.
+  std::int64_t kept_back(Purpose purpose = Purpose::kReplicate) const;
   LogPosition prepared() const;
   /// Bytes that should be prepared beyond the end so that what was refused fits, for `first` and later purposes.
   std::int64_t wanted_bytes(Purpose first = Purpose::kProduce) const;
 
  private:
-  std::int64_t kept_from(Purpose purpose) const;
-  bool blocks_suffice(std::int64_t bytes, LogPosition blocks_end) const;
+  SpaceAccount account(const ReserveState& reserve_state) const;
+  std::int64_t free_bytes(LogPosition blocks_end) const;
+  bool blocks_suffice(std::int64_t bytes, LogPosition blocks_end) const { return bytes <= free_bytes(blocks_end); }
   LogPosition usable_end(LogPosition position) const;
   void extend(LogPosition end);
 
   const Options options_;
+  std::function<ReserveState()> reserve_state_ = [] { return ReserveState{}; };
   mutable std::mutex mutex_;
   // Under the mutex.
   LogPosition end_;
@@ -80,7 +92,8 @@ class LogRoom final : public Room {
   std::int64_t kept_back_;
   std::int64_t kept_for_replication_ = 0;  // after it found no blocks, so that producers do not take all new ones
   // By purpose, with what had to be kept back.
-  std::array<std::int64_t, static_cast<std::size_t>(Purpose::kEssential) + 1> refused_bytes_{};
+  std::array<std::int64_t, kPurposeCount> refused_bytes_{};
+  AllowanceUse used_;
   bool disk_full_ = false;
 };
 
