@@ -1,16 +1,29 @@
 #include "broker/metadata/local_backend.h"
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
 
 #include "broker/metadata/local_replicas.h"
+#include "broker/metadata/metadata_errc.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/write_retry.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
+namespace {
 
 namespace asio = boost::asio;
+
+/// Most requests that change the metadata carry no timeout, and their clients wait for 30 s by default.
+constexpr std::chrono::seconds kLocalCommitTimeout{25};
+
+protocol::Result<void> as_commit_result(const protocol::Result<void>& waited) {
+  const bool has_timed_out = waited.error() == make_error_code(storage::StorageErrc::not_yet);
+  return has_timed_out ? make_error_code(MetadataErrc::disk_timeout) : waited;
+}
+
+}  // namespace
 
 asio::awaitable<std::string> LocalBackend::open(std::string cluster_id_if_new) {
   if (applied_.membership())
@@ -30,14 +43,29 @@ asio::awaitable<protocol::Result<void>> LocalBackend::commit(DecideMetadata deci
     TRY(end, applied_.append(decision));
     return {};
   };
-  const protocol::Result<void> appended = co_await write_when_possible(lane_, append);
-  if (!end) co_return appended;
-  const auto reconciled = co_await applied_.replicas().reconciled();
-  if (reconciled.has_error()) co_return reconciled.error();
-  const bool synced =
-      co_await registry_.stores().metadata_store().reached(storage::Durability::kSynced, std::max(*end, *reconciled));
-  if (!synced) co_return make_error_code(storage::StorageErrc::failed);
-  co_return protocol::ok();
+  const WriteRetryLimits limits{.deadline = lane_.clock().now() + kLocalCommitTimeout};
+  const protocol::Result<void> appended = co_await write_when_possible(lane_, append, limits);
+  if (appended.has_error()) co_return as_commit_result(appended);
+
+  // A retry of a failed commit finds nothing to change, and must not succeed before that change is durable.
+  storage::LogPosition position = end.value_or(unconfirmed_end_);
+  if (position.value == 0) co_return protocol::ok();
+  protocol::Instant deadline = *limits.deadline;
+  protocol::Result<void> done = protocol::ok();
+  if (end) {
+    const auto reconciled = co_await applied_.replicas().reconciled();
+    if (reconciled.has_error()) done = reconciled.error();
+    // Many partitions may take longer, and the requests that create or remove them have timeouts of their own.
+    if (reconciled.has_value() && *reconciled > position) {
+      position = *reconciled;
+      deadline = protocol::Instant::max();
+    }
+  }
+  StorePositions positions;
+  positions.add(registry_.stores().metadata_store(), position);
+  if (done.has_value()) done = co_await positions.synced_unless_full(lane_, deadline);
+  if (done.has_error()) unconfirmed_end_ = std::max(unconfirmed_end_, position);
+  co_return as_commit_result(done);
 }
 
 }  // namespace braid::broker

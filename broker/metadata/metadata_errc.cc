@@ -18,6 +18,8 @@ class MetadataErrcCategory final : public boost::system::error_category {
         return "the metadata in etcd is incomplete or corrupt";
       case MetadataErrc::invalid_topic:
         return "it would make a topic invalid";
+      case MetadataErrc::disk_timeout:
+        return "the disk did not respond in time";
     }
     return "unknown";
   }

@@ -14,6 +14,7 @@ enum class MetadataErrc {
   diverged,         // etcd's history lacks metadata that this broker has applied
   corrupt,          // a value in etcd is missing or damaged
   invalid_topic,    // the change would make a topic invalid
+  disk_timeout,     // a single broker's disk did not confirm the change in time; it may still take effect
 };
 
 boost::system::error_code make_error_code(MetadataErrc code);

@@ -150,8 +150,8 @@ asio::awaitable<void> Promoter::seal(Seals seals) {
     HostedStore& store = context_.registry.find(entry.first.first, entry.first.second)->store();
     appended.add(store, store.appended_end());
   }
-  const StoreMask failed = co_await appended.synced();
-  if (failed != 0) co_return;
+  const protocol::Result<void> synced = co_await appended.synced_unless_full(context_.registry.lane(), deadline);
+  if (synced.has_error()) co_return;
   std::set<protocol::Uuid> ids;
   for (auto next = seals.begin(); next != seals.end();) {
     Partition* const partition = context_.registry.find(next->first.first, next->first.second);

@@ -132,13 +132,19 @@ boost::asio::awaitable<StoreMask> StorePositions::synced() const {
   co_return failed;
 }
 
-boost::asio::awaitable<protocol::Result<void>> StorePositions::synced_unless_full(LaneServices& lane) const {
+boost::asio::awaitable<protocol::Result<void>> StorePositions::synced_unless_full(LaneServices& lane,
+                                                                                  protocol::Instant deadline) const {
   request_syncs();
   for (const auto& each : positions_) {
-    while (!each.first->failed() && each.first->log().progress().written < each.second) {
-      if (each.first->log().progress().waits_for_space) co_return make_error_code(storage::StorageErrc::disk_full);
-      const protocol::Instant deadline = lane.clock().now() + std::chrono::milliseconds(storage::kDiskFullRetryMs);
-      static_cast<void>(co_await lane.moved_by(deadline));
+    while (!each.first->failed()) {
+      const storage::Progress progress = each.first->log().progress();
+      if (progress.failed || progress.synced >= each.second) break;
+      if (each.first->is_stuck_without_space() && progress.waits_for_space && progress.written < each.second)
+        co_return make_error_code(storage::StorageErrc::disk_full);
+      const protocol::Instant now = lane.clock().now();
+      if (now >= deadline) co_return make_error_code(storage::StorageErrc::not_yet);
+      const protocol::Instant retry_at = now + std::chrono::milliseconds(storage::kDiskFullRetryMs);
+      static_cast<void>(co_await lane.moved_by(std::min(deadline, retry_at)));
     }
   }
   const StoreMask failed = co_await synced();

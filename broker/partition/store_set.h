@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "protocol/base/clock.h"
 #include "protocol/base/result.h"
 #include "protocol/base/uuid.h"
 #include "storage/forward.h"
@@ -119,9 +120,10 @@ class StorePositions {
   void add(const StorePositions& other);
   /// Fsyncs all stores in parallel. Returns those that have failed instead.
   boost::asio::awaitable<StoreMask> synced() const;
-  /// The same, but it fails with disk_full instead of waiting for a writer that has no space, and otherwise with
-  /// failed.
-  boost::asio::awaitable<protocol::Result<void>> synced_unless_full(LaneServices& lane) const;
+  /// The same, but it fails with disk_full instead of waiting for a writer that stays without space, with not_yet at
+  /// the deadline, and otherwise with failed. After the first two errors, the writes may still become durable.
+  boost::asio::awaitable<protocol::Result<void>> synced_unless_full(
+      LaneServices& lane, protocol::Instant deadline = protocol::Instant::max()) const;
 
  private:
   void request_syncs() const;

@@ -21,6 +21,7 @@ class NarrowStore final : public storage::MemoryStore {
     storage::Progress now = MemoryStore::progress();
     if (const std::int64_t end = stuck_at.load(); end >= 0) now.written = now.synced = storage::LogPosition{end};
     if (const std::int64_t end = sync_stuck_at.load(); end >= 0) now.synced = storage::LogPosition{end};
+    now.waits_for_space = waits_for_space.load();
     return now;
   }
   storage::Result<storage::ReadBatches> read(const storage::ReadPlan& plan) override {
@@ -32,6 +33,7 @@ class NarrowStore final : public storage::MemoryStore {
   std::atomic<std::optional<storage::StorageErrc>> read_failure{std::nullopt};
   std::atomic<std::int64_t> stuck_at = -1;       // nothing behind it is durable
   std::atomic<std::int64_t> sync_stuck_at = -1;  // nothing behind it is synced
+  std::atomic<bool> waits_for_space = false;
 };
 
 /// What a start does that had to cut off the log's torn end: every partition that ever had records begins its next

@@ -20,6 +20,7 @@
 
 #include "broker/api/denials.h"
 #include "broker/api/later.h"
+#include "broker/api/response_deadline.h"
 #include "broker/config/excerpt.h"
 #include "broker/metadata/cluster_records.h"
 #include "broker/metadata/features.h"
@@ -97,6 +98,7 @@ Plan plan_updates(std::span<const Update> updates, const MetadataImage& image) {
 boost::asio::awaitable<void> serve(Node& node, std::unique_ptr<Request> request) {
   if (!request->client.permissions.authorize(AclOperation::kAlter, kClusterResource))
     co_return request->reply(Response{0, ErrorCode::kClusterAuthorizationFailed, kClusterDenied});
+  const ResponseDeadline timeout = response_deadline<Response>(node, *request);
   Plan plan;
   const auto decide = [&] {
     plan = plan_updates(request->message.feature_updates, *node.metadata.state().image());

@@ -3,19 +3,25 @@
 // - -1 means the high watermark; above it, or below -1: OFFSET_OUT_OF_RANGE. At or below the log start nothing changes.
 // - The answer carries the log start, once that is on the disk; -1 beside an error.
 // - In a cluster it also waits until the in-sync replicas have that log start, or fails with REQUEST_TIMED_OUT.
+// - A disk that has no space for the change: KAFKA_STORAGE_ERROR. One that outlasts the timeout: REQUEST_TIMED_OUT.
+//   After both, the records may still be deleted.
 // - A tiered partition commits its log start in the metadata first, which needs no object store.
 // - A topic that is compacted and nothing else: POLICY_VIOLATION. An internal one: INVALID_TOPIC_EXCEPTION.
 #include "broker/api/handlers.h"
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "broker/api/data/routing.h"
 #include "broker/api/error_map.h"
 #include "broker/api/later.h"
+#include "broker/api/mapped.h"
+#include "broker/api/response_deadline.h"
 #include "broker/metadata/mirror_records.h"
 #include "broker/partition/hosted_replica.h"
 #include "broker/partition/hosted_store.h"
@@ -95,6 +101,7 @@ boost::asio::awaitable<Cut> cut(Node& node, const TopicImage* topic, const Asked
     // Nothing was to do, but what another request began may not be on the disk yet.
     const bool waits = trimmed.has_value() ? trimmed->value == 0 && partition->view().start < start
                                            : trimmed.error() == make_error_code(StorageErrc::not_yet);
+    if (waits && partition->store().is_stuck_without_space()) return make_error_code(StorageErrc::disk_full);
     if (waits && !node.lane.failed()) return make_error_code(StorageErrc::not_yet);
     if (trimmed.has_value()) cut.position = *trimmed;
     cut.store = &partition->store();
@@ -130,11 +137,35 @@ boost::asio::awaitable<void> await_followers(PartitionRegistry& registry, const 
   }
 }
 
+void reply_timed_out(KeptRequest<DeleteRecordsRequest>& request) {
+  const auto timed_out = [](const Asked& asked) {
+    return Told{asked.partition_index, kNoLowWatermark, ErrorCode::kRequestTimedOut};
+  };
+  DeleteRecordsResponse response;
+  response.topics = mapped(request.arena, request.message.topics, [&](const auto& topic) {
+    return DeleteRecordsResponse::DeleteRecordsTopicResult{topic.name,
+                                                           mapped(request.arena, topic.partitions, timed_out)};
+  });
+  request.reply(response);
+}
+
+/// Returns the stores that have failed, or have no space to write up to their position.
+boost::asio::awaitable<StoreMask> sync_stores(LaneServices& lane, std::map<StoreMask, StorePositions> positions) {
+  StoreMask failed = 0;
+  for (const auto& each : positions) {
+    const protocol::Result<void> synced = co_await each.second.synced_unless_full(lane);
+    if (synced.has_error()) failed |= each.first;
+  }
+  co_return failed;
+}
+
 boost::asio::awaitable<void> delete_records(Node& node, std::unique_ptr<KeptRequest<DeleteRecordsRequest>> request) {
   const auto image = node.metadata.image();
   const auto& topics = request->message.topics;
   std::vector<std::vector<Told>> told(topics.size());
-  StorePositions positions;
+  std::map<StoreMask, StorePositions> positions;
+  // The wait for the followers has the same deadline, and results for each partition.
+  std::optional<ResponseDeadline> timeout(std::in_place, node, *request, [&] { reply_timed_out(*request); });
   const protocol::Instant deadline = node.clock.now() + std::chrono::milliseconds(request->message.timeout_ms);
   std::vector<std::vector<Asked>> permitted(topics.size());
   std::vector<LogStartChange> tiered_starts;
@@ -156,10 +187,11 @@ boost::asio::awaitable<void> delete_records(Node& node, std::unique_ptr<KeptRequ
     for (const Asked& asked : permitted[i]) {
       const Cut begun = co_await cut(node, image->find(topics[i].name), asked, uncommitted);
       told[i].push_back(begun.told);
-      if (begun.store != nullptr) positions.add(*begun.store, begun.position);
+      if (begun.store != nullptr) positions[begun.store->mask()].add(*begun.store, begun.position);
     }
   }
-  const StoreMask failed = co_await positions.synced();
+  const StoreMask failed = co_await sync_stores(node.lane, std::move(positions));
+  timeout.reset();
   std::vector<DeleteRecordsResponse::DeleteRecordsTopicResult> answers;
   for (std::size_t i = 0; i < topics.size(); ++i) {
     const TopicImage* const topic = image->find(topics[i].name);

@@ -18,6 +18,7 @@
 #include "broker/api/mapped.h"
 #include "broker/api/replicas/limits.h"
 #include "broker/api/replicas/partition_operation.h"
+#include "broker/api/response_deadline.h"
 #include "broker/cluster/model/cluster_image.h"
 #include "broker/runtime/timer.h"
 #include "protocol/messages/43_elect_leaders.h"
@@ -151,7 +152,15 @@ asio::awaitable<void> elect(Node& node, std::unique_ptr<KeptRequest<ElectLeaders
   const bool for_all = !request->message.topic_partitions;
   if (for_all) operations = partitions_needing_election(*image, type);
   const DecideOperation decide = type == kPreferred ? elect_preferred : elect_unclean;
-  co_await commit_operations(node.metadata, operations, decide);
+  {
+    const ResponseDeadline timeout(node, *request, [&] {
+      std::vector<PartitionOperation> timed_out = operations;
+      for (PartitionOperation& operation : timed_out)
+        operation.fail(ErrorCode::kRequestTimedOut, kRequestTimedOutMessage);
+      respond(*request, ErrorCode::kRequestTimedOut, *image, timed_out);
+    });
+    co_await commit_operations(node.metadata, operations, decide);
+  }
   if (request->message.timeout_ms > 0) co_await await_leaders(node, request->message, operations);
   if (for_all)
     std::erase_if(operations, [](const auto& each) { return each.status.error == ErrorCode::kElectionNotNeeded; });

@@ -17,6 +17,7 @@
 #include "broker/api/mapped.h"
 #include "broker/api/replicas/limits.h"
 #include "broker/api/replicas/partition_operation.h"
+#include "broker/api/response_deadline.h"
 #include "broker/cluster/controller/placement.h"
 #include "broker/metadata/cordoning.h"
 #include "broker/metadata/topics/replica_assignment.h"
@@ -71,6 +72,7 @@ boost::asio::awaitable<void> alter(Node& node, std::unique_ptr<KeptRequest<Reque
     const DecideOperation decide = [&](const OperatedPartition& partition, PartitionOperation& operation) {
       return reassign(partition, operation, request->message.allow_replication_factor_change);
     };
+    const ResponseDeadline timeout = response_deadline<Response>(node, *request);
     co_await commit_operations(node.metadata, operations, decide);
   } else {
     response.error_code = ErrorCode::kClusterAuthorizationFailed;

@@ -12,6 +12,7 @@
 #include "broker/api/denials.h"
 #include "broker/api/later.h"
 #include "broker/api/mapped.h"
+#include "broker/api/response_deadline.h"
 #include "broker/cluster/model/partition_state.h"
 #include "protocol/messages/46_list_partition_reassignments.h"
 
@@ -70,6 +71,7 @@ boost::asio::awaitable<void> list(Node& node, std::unique_ptr<KeptRequest<Reques
   };
   if (!request->client.permissions.authorize(AclOperation::kDescribe, kClusterResource))
     co_return reject(protocol::ErrorCode::kClusterAuthorizationFailed, kClusterDenied);
+  const ResponseDeadline timeout = response_deadline<Response>(node, *request);
   const auto current = co_await node.metadata.catch_up();
   if (current.has_error()) co_return reject(commit_error_code(current.error()), commit_error_message(current.error()));
   respond(*node.metadata.image(), *request);

@@ -176,6 +176,12 @@ boost::asio::awaitable<void> create_one(Node& node, const Permissions& permissio
 
 boost::asio::awaitable<void> create_topics(Node& node, std::unique_ptr<KeptRequest<CreateTopicsRequest>> request) {
   std::vector<Creation> all = named_topics<Asked>(request->message.topics);
+  const ResponseDeadline timeout(node, *request, [&] {
+    const std::vector<Told> timed_out = timed_out_results<Told>(all);
+    CreateTopicsResponse late;
+    late.topics = timed_out;
+    request->reply(late);
+  });
   constexpr std::int16_t kQuotaErrorFrom = 6;
   const MutationThrottle throttle(node, *request, kQuotaErrorFrom);
   const auto create_it = [&](std::size_t i) {

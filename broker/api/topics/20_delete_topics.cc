@@ -20,6 +20,7 @@
 
 #include "broker/api/denials.h"
 #include "broker/api/later.h"
+#include "broker/api/response_deadline.h"
 #include "broker/api/throttling.h"
 #include "broker/runtime/request_hash.h"
 #include "broker/runtime/together.h"
@@ -134,7 +135,23 @@ boost::asio::awaitable<void> remove(Node& node, const Permissions& permissions, 
   refuse(outcome, removed.error, arena.copy(removed.message));
 }
 
+void reply_timed_out(KeptRequest<DeleteTopicsRequest>& request) {
+  std::vector<TopicResult> results;
+  const auto add = [&](std::optional<std::string_view> name, protocol::Uuid id) {
+    TopicResult& result = results.emplace_back();
+    result.name = name;
+    result.topic_id = id;
+    refuse(result, ErrorCode::kRequestTimedOut, kRequestTimedOutMessage);
+  };
+  for (const auto& topic : request.message.topics) add(topic.name, topic.topic_id);
+  for (const std::string_view name : request.message.topic_names) add(name, {});
+  DeleteTopicsResponse response;
+  response.responses = results;
+  request.reply(response);
+}
+
 boost::asio::awaitable<void> delete_topics(Node& node, std::unique_ptr<KeptRequest<DeleteTopicsRequest>> request) {
+  const ResponseDeadline timeout(node, *request, [&] { reply_timed_out(*request); });
   const std::int16_t version = request->head.version;
   const bool enabled = node.config.boolean("delete.topic.enable");
   // A topic may have been created through another broker just now.

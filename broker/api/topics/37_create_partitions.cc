@@ -75,6 +75,12 @@ boost::asio::awaitable<void> grow_one(Node& node, const Permissions& permissions
 boost::asio::awaitable<void> create_partitions(Node& node,
                                                std::unique_ptr<KeptRequest<CreatePartitionsRequest>> request) {
   std::vector<Growth> all = named_topics<Asked>(request->message.topics);
+  const ResponseDeadline timeout(node, *request, [&] {
+    const std::vector<Told> timed_out = timed_out_results<Told>(all);
+    CreatePartitionsResponse late;
+    late.results = timed_out;
+    request->reply(late);
+  });
   constexpr std::int16_t kQuotaErrorFrom = 3;
   const MutationThrottle throttle(node, *request, kQuotaErrorFrom);
   const auto grow_it = [&](std::size_t i) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "broker/api/limits.h"
+#include "broker/api/response_deadline.h"
 #include "broker/limits.h"
 #include "broker/metadata/service/topics.h"
 #include "broker/runtime/request_hash.h"
@@ -35,6 +36,18 @@ std::vector<NamedTopic<Asked>> named_topics(std::span<const Asked> topics) {
     }
   }
   return named;
+}
+
+/// A result with REQUEST_TIMED_OUT for each topic.
+template <class TopicResult, class Asked>
+std::vector<TopicResult> timed_out_results(const std::vector<NamedTopic<Asked>>& topics) {
+  std::vector<TopicResult> results(topics.size());
+  for (std::size_t i = 0; i < topics.size(); ++i) {
+    results[i].name = topics[i].asked->name;
+    results[i].error_code = protocol::ErrorCode::kRequestTimedOut;
+    results[i].error_message = kRequestTimedOutMessage;
+  }
+  return results;
 }
 
 /// Fails every topic with POLICY_VIOLATION, as Kafka does, if together they add too many partitions. Returns whether it

@@ -143,8 +143,8 @@ boost::asio::awaitable<void> MarkerWriter::await_commit(std::span<const Pending>
     each.target->error = marker_error(committed.error());
   }
   // The coordinator is about to forget the transaction, so a lost marker would never be written again.
-  const StoreMask failed = co_await unsynced.synced();
-  if (failed == 0) co_return;
+  const Result<void> synced = co_await unsynced.synced_unless_full(lane_, deadline);
+  if (synced.has_value()) co_return;
   for (const Pending& each : pending) each.target->error = ErrorCode::kKafkaStorageError;
 }
 

@@ -115,8 +115,8 @@ asio::awaitable<TransactionCoordinator::Outcome> TransactionCoordinator::decide(
     if (decision.next && decision.next->is_prepared() && decision.next->commits() &&
         !std::exchange(has_synced_records, true)) {
       const StorePositions records = shared_.stores.unsynced_elsewhere(log, *decision.next);
-      const StoreMask failed = co_await records.synced();
-      if (failed != 0) co_return Outcome{ErrorCode::kCoordinatorNotAvailable};
+      const protocol::Result<void> synced = co_await records.synced_unless_full(lane_, until);
+      if (synced.has_error()) co_return Outcome{ErrorCode::kCoordinatorNotAvailable};
       continue;
     }
     const TransactionMetadata* const latest = decision.next ? &*decision.next : input.current;

@@ -62,12 +62,21 @@ boost::asio::awaitable<ErrorCode> TransactionLog::durable_by(protocol::Instant d
   const ErrorCode error = co_await committed_by(deadline);
   if (error != ErrorCode::kNone) co_return error;
   if (has_resigned()) co_return ErrorCode::kNotCoordinator;
+  // The retry of a request whose fsync took too long finds its decision made, and has to wait for that fsync too.
+  const std::uint64_t failed_before = failed_syncs_;
+  needs_fsync = needs_fsync || failed_before > covered_syncs_;
   // Otherwise a power loss could keep a batch or marker, and lose the state that it depends on.
   if (!commits_without_fsync(partition()) || (shared_.appends_are_ordered() && !needs_fsync))
     co_return ErrorCode::kNone;
-  const storage::LogPosition end = partition().store().appended_end();
-  const bool synced = co_await partition().store().reached(storage::Durability::kSynced, end);
-  co_return synced ? ErrorCode::kNone : ErrorCode::kCoordinatorNotAvailable;
+  StorePositions appended;
+  appended.add(partition().store(), partition().store().appended_end());
+  const protocol::Result<void> synced = co_await appended.synced_unless_full(lane(), deadline);
+  if (synced.has_error()) {
+    ++failed_syncs_;
+    co_return ErrorCode::kCoordinatorNotAvailable;
+  }
+  covered_syncs_ = std::max(covered_syncs_, failed_before);
+  co_return ErrorCode::kNone;
 }
 
 protocol::Result<void> TransactionLog::replay(const ReplayedRecord& record) {

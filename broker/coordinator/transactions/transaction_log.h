@@ -115,6 +115,8 @@ class TransactionLog final : public CoordinatorLog {
   std::multimap<std::string_view, Timer*> completion_waiters_;
   protocol::Instant timeouts_due_;
   protocol::Instant expiry_due_;
+  std::uint64_t failed_syncs_ = 0;   // waits for an fsync that were given up
+  std::uint64_t covered_syncs_ = 0;  // how many of those a later fsync has made up for
 };
 
 }  // namespace braid::broker

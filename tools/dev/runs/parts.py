@@ -157,6 +157,7 @@ FULL = {
     "cleaner months": random_test("the planner over simulated months, and backlogs", "storage/cleaner_test", "*PlannerSimulation*:Backlog*"),
     "damaged catalogs": random_test("every bit of a catalog, and power loss during its rebuild", "storage/inspect_test", "*Catalog*"),
     "growth": registered_tests("memory and disk of a long log and of a relocation backlog", "retention.growth"),
+    "producer state": script("a full disk and an idle broker with 9,000 and 30,000 partitions", "retention/producer_state_test.py"),
     "random stores": random_test("random operations on stores", "storage/store_test", "*InRandomOperations*"),
     "random queues": random_test("random operations on queues", "storage/commitlog_test", "ConsumeQueueModel*"),
     "damage to stores": random_test("random corruption of stores", "storage/store_test", "StoreDamage*:StoreDerived*"),
