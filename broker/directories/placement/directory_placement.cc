@@ -297,6 +297,7 @@ asio::awaitable<void> DirectoryPlacement::forget_deleted(std::vector<Key> keys) 
   std::erase_if(keys, [&](const Key& key) {
     const std::optional<storage::DirectoryId> id = ledger_.find(key);
     const auto move = ledger_.record().moves.find(key);
+    if (mover_.copy_target(key) != nullptr) return true;  // its copy is removed when the move has ended
     return !id || is_away(*id) || (move != ledger_.record().moves.end() && is_away(move->second));
   });
   if (keys.empty()) co_return;

@@ -160,5 +160,30 @@ TEST_F(DivergedCopies, APowerLossAsTheCopyIsDeletedNeitherLosesNorRepeatsTheFile
   expect_only_the_moved_records_saved();
 }
 
+/// It has the same tools, but begins with empty directories.
+class CopyOfAMove : public DivergedCopies {
+ protected:
+  void SetUp() override {}
+};
+
+TEST_F(CopyOfAMove, IsDeletedAfterACrashIfItsTopicWasDeletedDuringTheMove) {
+  node.emplace(TestNode::Settings{{"log.dirs", "/a,/b"}, {"replica.alter.log.dirs.io.max.bytes.per.second", "1"}},
+               volumes);
+  topic = create_topic(*node, "t");
+  write("copied");
+  node->node().placement.move(partition(), second());
+  await([&] {
+    const auto copy = find_stored(second(), topic, 0);
+    return copy && second().log().view(*copy).end.value == 1 &&
+           second().log().progress().written >= second().appended_end();
+  });
+  ASSERT_EQ(delete_topic(*node, "t"), protocol::ErrorCode::kNone);
+  create_topic(*node, "later");  // saves the record of the directories
+  ASSERT_TRUE(find_stored(second(), topic, 0));
+  node.reset();
+  start("/a,/b");
+  await([&] { return !find_stored(second(), topic, 0); });
+}
+
 }  // namespace
 }  // namespace braid::broker::spare_copies_test
