@@ -153,12 +153,11 @@ storage::CleanerHost::Cleanable LogCleaner::tiered_cleanable(const Partition& pa
                   lowest_retention_floor(partition)};
   if (!tiering.copy_disabled) {
     local.has_local_limits = true;
-    local.policy.retention_ms = tiering.local_retention_ms;
-    local.policy.retention_bytes = tiering.local_retention_bytes;
+    local.policy.retention = {tiering.local_retention_ms, tiering.local_retention_bytes};
   }
   // A follower does this too, because its leader's disk may have space.
   if (is_nearly_full_ && remote != nullptr && partition.view().start < remote->end) {
-    local.policy.retention_bytes = 0;
+    local.policy.retention.bytes = 0;
     local.frees_full_disk = true;
     local.applies_retention = true;
     local.retained_from = std::min(local.retained_from, remote->end);

@@ -55,12 +55,16 @@ void add_cleaner(const MetricsSnapshot& snapshot, MetricFamilies& page) {
   page.counter("braid_cleaner_errors_total", "failed steps of retention, relocation and compaction")
       .add(counters.errors);
   page.counter("braid_cleaner_expired_bytes_total", "bytes deleted by retention").add(counters.expired_bytes);
+  page.gauge("braid_cleaner_retention_late_partitions", "partitions that the last retention check has not searched yet")
+      .add(snapshot.cleaner->late_retentions);
+  page.counter("braid_cleaner_punched_files_total", "searches of a CommitLog file for blocks that holes can free")
+      .add(counters.punched_files);
   page.counter("braid_cleaner_relocated_bytes_total", "bytes written by relocation").add(counters.relocated_bytes);
   page.gauge("braid_cleaner_relocation_backlog_bytes",
              "scattered bytes in the CommitLog that are waiting to be relocated")
       .add(snapshot.cleaner->backlog_bytes);
   page.gauge("braid_cleaner_relocation_suspended",
-             "1 while so many partitions are being written that scattered records stay in the CommitLog")
+             "1 while most scattered records stay in the CommitLog, because their partitions are too small")
       .add(std::int64_t{snapshot.cleaner->is_scatter_suspended ? 1 : 0});
   page.gauge("braid_cleaner_overdue_bytes", "deleted bytes that should have left the disk by their topic's segment.ms")
       .add(snapshot.cleaner->overdue_log_bytes + snapshot.cleaner->overdue_segment_bytes);

@@ -42,7 +42,8 @@ std::shared_ptr<const storage::CleanerStatus> with_status(storage::CleanerStatus
   using Counters = storage::CleanerCounters;
   for (std::int64_t Counters::* const counter :
        {&Counters::rounds, &Counters::expired_bytes, &Counters::relocated_bytes, &Counters::compactions,
-        &Counters::compaction_written_bytes, &Counters::shrinking_written_bytes, &Counters::errors})
+        &Counters::compaction_written_bytes, &Counters::shrinking_written_bytes, &Counters::punched_files,
+        &Counters::errors})
     total.counters.*counter += more.counters.*counter;
   using Use = storage::SpaceReport::Topic;
   for (const auto& [topic, use] : more.space.topics)
@@ -51,6 +52,7 @@ std::shared_ptr<const storage::CleanerStatus> with_status(storage::CleanerStatus
       total.space.topics[topic].*bytes += use.*bytes;
   total.space.files.clear();
   total.blocked_compactions += more.blocked_compactions;
+  total.late_retentions += more.late_retentions;
   total.backlog_bytes += more.backlog_bytes;
   total.is_scatter_suspended = total.is_scatter_suspended || more.is_scatter_suspended;
   total.overdue_log_bytes += more.overdue_log_bytes;

@@ -66,7 +66,7 @@ std::shared_ptr<const TopicSettings> with_mirror_state(std::shared_ptr<const Top
                                                        std::shared_ptr<const MirrorState> state) {
   if (state == nullptr) return settings;
   auto changed = std::make_shared<TopicSettings>(*settings);
-  if (state->is_read_only()) changed->cleaning.retention_ms = changed->cleaning.retention_bytes = -1;
+  if (state->is_read_only()) changed->cleaning.retention = {};
   changed->mirror = std::move(state);
   return changed;
 }

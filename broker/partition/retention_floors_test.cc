@@ -21,7 +21,7 @@ TEST(RetentionFloors, RetentionStopsAtTheLowestFloorOfAllHolders) {
   Partition& partition = tiered.partition();
   auto settings = std::make_shared<TopicSettings>(partition.settings());
   settings->schedule.emplace();
-  settings->cleaning.retention_bytes = 0;
+  settings->cleaning.retention.bytes = 0;
   tiered.node().node().registry.set_settings(partition.topic().id, settings);
   partition.retention_floors().set(RetentionHolder::kSchedule, Offset{4});
   tiered.idle();

@@ -172,8 +172,9 @@ bool relocates_scattered(const Values& values) {
 
 storage::CleaningPolicy cleaning_policy(const Values& values) {
   const bool deletes = values.deletes();
-  return {.retention_ms = deletes ? values.integer("retention.ms") : -1,
-          .retention_bytes = deletes ? values.integer("retention.bytes") : -1,
+  return {.retention = deletes
+                           ? storage::RetentionLimits{values.integer("retention.ms"), values.integer("retention.bytes")}
+                           : storage::RetentionLimits{},
           .relocate_after_ms = values.integer("commitlog.relocate.after.ms"),
           .relocates_scattered = relocates_scattered(values),
           .compacts = values.compacts(),

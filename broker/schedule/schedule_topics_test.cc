@@ -249,7 +249,7 @@ TEST(ScheduleRules, TheBrokersDefaultOfCompactionDoesNotApply) {
   const auto settings = derive_topic_settings({{"schedule.target", "t"}}, metadata.config());
   EXPECT_FALSE(settings->cleaning.compacts);
   EXPECT_FALSE(settings->rules.compacted);
-  EXPECT_GT(settings->cleaning.retention_ms, 0);
+  EXPECT_GT(settings->cleaning.retention.ms, 0);
 }
 
 }  // namespace

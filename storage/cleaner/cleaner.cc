@@ -54,6 +54,7 @@ Result<void> Cleaner::tick() {
   while (has_work() || access_.is_throttled()) {
     TRY_DO(access_.is_throttled() ? access_.pause_for_throttle() : run_step());
     if (uptime_ms() - checked_at_ms < schedule_.tick_interval_ms()) continue;
+    TRY_DO(publish_status());
     TRY_DO(run_round_if_due());
     checked_at_ms = uptime_ms();
   }
@@ -63,16 +64,17 @@ Result<void> Cleaner::tick() {
 Result<void> Cleaner::run_step() {
   const IoScope scope(planning_.plan().io_class);
   const CleanerCounters& counters = access_.counters();
-  const auto moved_bytes = [&] {
-    return counters.relocated_bytes + counters.compaction_written_bytes + counters.shrinking_written_bytes;
+  const auto work_done = [&] {
+    return counters.relocated_bytes + counters.compaction_written_bytes + counters.shrinking_written_bytes +
+           counters.expired_bytes + counters.punched_files;
   };
-  const std::int64_t before_bytes = moved_bytes();
+  const std::int64_t before = work_done();
   do {
     turn_ = (turn_ + 1) % jobs_.size();
   } while (!jobs_[turn_]->has_work());
   access_.begin_step();
   TRY_DO(access_.contain(jobs_[turn_]->step(grace_.now_ms()), jobs_[turn_]->activity()));
-  if (moved_bytes() > before_bytes) schedule_.request_round();
+  if (work_done() > before) schedule_.request_round();
   return access_.contain(access_.sweep(), "deleting relocated segments");
 }
 
@@ -145,6 +147,7 @@ Result<void> Cleaner::publish_status() {
                     .overdue_log_bytes = planning_.overdue_log_bytes(),
                     .overdue_segment_bytes = shrinking_.overdue_bytes(),
                     .blocked_compactions = access_.blocked_compactions().count(),
+                    .late_retentions = retention_.late_partitions(),
                     .is_scatter_suspended = planning_.plan().memory.is_scatter_suspended});
   return host_.on_lane([&] { status_.swap(latest); });
 }

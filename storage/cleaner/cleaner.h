@@ -9,7 +9,8 @@
 #include "protocol/base/clock.h"
 #include "storage/cleaner/compaction/compaction.h"
 #include "storage/cleaner/erasure/log_erasure.h"
-#include "storage/cleaner/erasure/punching.h"
+#include "storage/cleaner/erasure/log_punching.h"
+#include "storage/cleaner/erasure/segment_punching.h"
 #include "storage/cleaner/erasure/shrinking.h"
 #include "storage/cleaner/job/repeated_warning.h"
 #include "storage/cleaner/job/store_access.h"
@@ -33,6 +34,7 @@ struct CleanerStatus {
   std::int64_t overdue_log_bytes = 0;      // see LogErasure
   std::int64_t overdue_segment_bytes = 0;  // see ShrinkingJob
   std::int64_t blocked_compactions = 0;    // partitions that wait at damaged records
+  std::int64_t late_retentions = 0;        // partitions that wait for the search of a retention check
   bool is_scatter_suspended = false;       // see PlannerMemory
 };
 
@@ -78,12 +80,13 @@ class Cleaner {
   CompactionJob compaction_{access_};
   ShrinkingJob shrinking_{access_, compaction_};
   LogErasure erasure_{access_, shrinking_};
-  PunchingJob punching_{access_};
+  SegmentPunchingJob segment_punching_{access_};
+  LogPunchingJob log_punching_{access_};
   RelocationJob relocation_{access_, compaction_};
-  PlanningJob planning_{access_, compaction_, erasure_, punching_, relocation_};
+  PlanningJob planning_{access_, compaction_, erasure_, log_punching_, relocation_};
   /// In the order of a round: deadlines follow from what retention deletes, and the plan follows from the deadlines.
-  const std::array<CleanerJob*, 7> jobs_{&retention_, &compaction_, &shrinking_, &erasure_,
-                                         &punching_,  &planning_,   &relocation_};
+  const std::array<CleanerJob*, 8> jobs_{&retention_,        &compaction_, &shrinking_,    &erasure_,
+                                         &segment_punching_, &planning_,   &log_punching_, &relocation_};
   std::size_t turn_ = 0;  // the job that had the last step
   RepeatedWarning inode_warning_{kReclaimingPauseMs};
   GracePeriod grace_{access_, clock_};

@@ -18,7 +18,7 @@ class CleanerJobs : public CleanedStoreTest {
   /// Gives kSlow about 20 seconds of throttled work, during which kBusy gets 100 kB/s with a retention of one second.
   void run_beside_slow_job(const CleaningPolicy& slow) {
     world.create(kSlow, slow);
-    world.create(kBusy, {{.retention_ms = 1000}});
+    world.create(kBusy, {{.retention = {.ms = 1000}}});
     world.create(kTrickle, CleaningPolicy{});
     for (int key = 0; key < 100; ++key) world.append(kSlow, {{std::to_string(key), std::string(2000, 'v')}});
     world.cleaner_settings.bytes_per_second_max = 20'000;
@@ -79,7 +79,7 @@ TEST_P(CleanerJobs, ARemovedTopicOrANewPolicyEndsAThrottledCompaction) {
 }
 
 TEST_P(CleanerJobs, AnOpenTransactionHoldsBackOnlyLittleOfItsPartition) {
-  world.create(1, {{.retention_ms = 1000}});
+  world.create(1, {{.retention = {.ms = 1000}}});
   world.stable_end = Offset{1};
   fill(1, 520, 30'000);
   world.clean(2000, 2);
@@ -95,7 +95,7 @@ TEST_P(CleanerJobs, AFewUncommittedRecordsDoNotPinALargeActiveFile) {
   CleanedStore subject(large, GetParam());
   subject.commit_log_options.new_store.file_bytes = subject.segment_bytes = 1 << 30;
   ASSERT_TRUE(subject.open().has_value());
-  subject.create(1, {{.retention_ms = 1000}});
+  subject.create(1, {{.retention = {.ms = 1000}}});
   for (int i = 0; i < 600; ++i) ASSERT_TRUE(subject.append(1, {{"k", std::string(30'000, 'v')}}));
   subject.append(1, {{"k", "uncommitted"}});
   subject.high_watermark = Offset{600};
@@ -115,8 +115,8 @@ TEST_P(SharedFiles, ASlowRelocationDoesNotDelayRetention) {
 }
 
 TEST_P(SharedFiles, AreNotPinnedByUnstableRecordsWhichCanStillBeTruncated) {
-  world.create(kBusy, {{.retention_ms = 1000}});
-  world.create(kTrickle, {{.retention_ms = 1000, .compacts = true, .dirty_ratio_min = 0, .segment_ms = 1}});
+  world.create(kBusy, {{.retention = {.ms = 1000}}});
+  world.create(kTrickle, {{.retention = {.ms = 1000}, .compacts = true, .dirty_ratio_min = 0, .segment_ms = 1}});
   world.unstable_topic = kTrickle;
   world.stable_end = Offset{0};
   interleave_and_expire();
@@ -130,8 +130,8 @@ TEST_P(SharedFiles, AreNotPinnedByUnstableRecordsWhichCanStillBeTruncated) {
 }
 
 TEST_P(SharedFiles, AreNotPinnedByAFollowerWhoseLeaderDeletesNothing) {
-  world.create(kBusy, {{.retention_ms = 1000}});
-  world.create(kTrickle, {{.retention_ms = 1000}});
+  world.create(kBusy, {{.retention = {.ms = 1000}}});
+  world.create(kTrickle, {{.retention = {.ms = 1000}}});
   world.followed.insert(CleanedStore::topic_id(kTrickle));
   interleave_and_expire();
   EXPECT_EQ(world.counters().relocated_bytes, 0) << "the leader may still do it";

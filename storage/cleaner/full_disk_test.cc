@@ -71,7 +71,7 @@ class FiveTopics : public testing::Test {
 };
 
 TEST_F(FiveTopics, NothingIsRewrittenUntilATopicIsDeletedAndThenSpaceReturns) {
-  fill({.retention_ms = 9'000'000});  // the oldest records expire within their files' age, but not soon
+  fill({.retention = {.ms = 9'000'000}});  // the oldest records expire within their files' age, but not soon
   while (resumes()) continue;
   EXPECT_EQ(world.counters().relocated_bytes, 0);
   EXPECT_GT(world.cleaner->status()->shortfall_bytes, 0);

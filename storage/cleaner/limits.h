@@ -17,16 +17,23 @@ inline constexpr int kCleanerPollsMax = 30'000;
 /// Partitions that one job on the lane surveys or changes: well below a millisecond.
 inline constexpr std::size_t kCleanedPerLaneJob = 128;
 
-/// With more partitions than this, one disk operation for each is no longer cheap. Scattered records then stay in the
-/// CommitLog, because a file would take more than two sweeps, and retention deletes small spans whole.
-inline constexpr std::size_t kManyPartitions = 8192;
-/// Such a span is searched only if it has this size, or if its file is older than the retention by the wait below.
-inline constexpr std::int64_t kSearchedSpanBytesMin = std::int64_t{1} << 20;
-constexpr std::int64_t whole_span_wait_ms(std::int64_t segment_ms) {
-  return std::min(segment_ms / 16, std::int64_t{6} * 60 * 60 * 1000);
-}
-/// The pause between routine rounds counts once for each this many partitions, which keeps them below 1 % of a core.
+/// A survey grows by this many partitions at a time.
+inline constexpr std::size_t kSurveyedPerAllocation = 8192;
+/// While no topic depends on routine rounds, the pause between them counts once for each this many partitions, which
+/// keeps them below 1 % of a core.
 inline constexpr std::int64_t kPartitionsPerBackoff = 16'384;
+/// Scattered records wait for a survey by at most a millisecond for each this many partitions.
+inline constexpr std::int64_t kSurveyedPartitionsPerMs = 4;
+
+/// Records that expire within this time are not worth a copy, even if they are scattered or keep second copies.
+inline constexpr std::int64_t kExpiresShortlyMs = std::int64_t{10} * 60 * 1000;
+/// With the active file, the disk holds at most 1.5 times the live bytes plus three files. Second copies get a smaller
+/// share, because relocation makes no more of them beyond it.
+inline constexpr std::int64_t kLiveBytesPerDeadByte = 2;
+inline constexpr std::int64_t kLiveBytesPerDuplicateByte = 3;
+/// Above this many files that are mostly holes, the oldest are emptied, until the second number is left.
+inline constexpr std::size_t kSparseFilesMax = 64;
+inline constexpr std::size_t kSparseFilesKept = 16;
 
 /// A survey lists at least this many of the files that the planner wants to examine, whatever the number of partitions.
 inline constexpr std::size_t kListedFilesMin = 4;
@@ -59,8 +66,8 @@ inline constexpr std::int64_t kShrinkingStartDelayMs = 61'000;
 /// Retention and the other job get their turn in between.
 inline constexpr std::int64_t kCleanerStepMs = 500;
 
-/// Relocation commits after each step, and a step ends after this many partitions.
-inline constexpr std::size_t kRelocatedPerCommit = 2048;
+/// The jobs that write segments commit after each step, and a step ends after this many partitions.
+inline constexpr std::size_t kPartitionsPerCommit = 2048;
 /// A sweep of the log holds this much for each of its partitions, within one and one and a half ranges of compaction.
 /// It writes the fullest partitions first, so the average copy is about twice as large.
 inline constexpr std::int64_t kHeldBytesPerPartition = std::int64_t{48} << 10;
@@ -97,8 +104,8 @@ inline constexpr std::int64_t kShortfallLogIntervalMs = 60'000;
 /// Retention is checked before its interval has passed once one part in this many of the free space has been written.
 inline constexpr std::int64_t kRetentionChecksPerFreeSpace = 4;
 
-/// Holes are punched into a segment or a CommitLog file only for at least this many newly deleted bytes. While records
-/// are accepted, a CommitLog file is also punched at most this often.
+/// Holes are punched into a segment or a CommitLog file only for at least this many newly deleted bytes. Each attempt
+/// reads the headers of a CommitLog file, so even on a full disk that is punched at most this often.
 inline constexpr std::int64_t kPunchedSegmentBytesMin = std::int64_t{16} << 10;
 inline constexpr std::int64_t kPunchedLogBytesMin = std::int64_t{256} << 10;
 inline constexpr std::int64_t kPunchesPerLogFileMax = 32;
@@ -106,12 +113,13 @@ inline constexpr std::int64_t kPunchesPerLogFileMax = 32;
 /// An open transaction keeps retention from deleting at most this much of its partition.
 inline constexpr std::int64_t kHeldByTransactionBytesMax = std::int64_t{16} << 20;
 
+/// Inodes are set aside for the files of a partition once it has this size. Smaller ones may never get any.
+inline constexpr std::int64_t kGrowingPartitionBytesMin = std::int64_t{32} << 10;
+
 /// Above this disk usage the cleaner relocates sooner and ignores its throttle.
 inline constexpr std::uint64_t kEagerDiskPercent = 80;
 
-/// What a partition's directory, indexes and partial blocks take in addition to the relocated batches, and what the
-/// CommitLog needs to record a relocation and to free a file.
-inline constexpr std::int64_t kRelocationBytesPerPartition = std::int64_t{8} << 10;
+/// What the CommitLog needs to record a relocation and to free a file.
 inline constexpr std::int64_t kRelocationSlackBytes = std::int64_t{2} << 20;
 
 /// The active CommitLog file is rolled early only to free at least this much: on a nearly full disk, and otherwise.

@@ -12,7 +12,8 @@ namespace braid::storage {
 Result<void> PlanningJob::run_round(const CleanerRound& round) {
   const Survey& survey = round.survey;
   const LayoutSpace& layout = access_.store().layout();
-  const std::vector<FileUse> files = measure_files(survey, round.files);
+  std::vector<FileUse> files = measure_files(survey, round.files);
+  punching_.describe(files, round.seen.has_refused);
   const std::vector<PartitionId> failed = relocation_.take_failed();
   DirectoryState state{.survey = survey,
                        .deadlines = erasure_.deadlines().by_file(),
@@ -31,7 +32,7 @@ Result<void> PlanningJob::run_round(const CleanerRound& round) {
                        .uptime_ms = round.seen.uptime_ms,
                        .retention_interval_ms = round.settings.retention_interval_ms,
                        .retention_checked_ms = round.checks.retention_checked_ms};
-  state.punches_holes = (state.has_refused || plan_.memory.refused_at_ms) && punching_.is_supported();
+  state.punches_holes = (state.has_refused || files.size() > 1 || state.disk.eager) && punching_.is_supported();
   const auto look = [&] {
     state.disk.reserve_bytes = layout.reserve_bytes();
     state.resuming_bytes = layout.resuming_bytes(state.disk.total_bytes) + kRelocationSlackBytes;
@@ -40,10 +41,12 @@ Result<void> PlanningJob::run_round(const CleanerRound& round) {
   const bool was_suspended = plan_.memory.is_scatter_suspended;
   plan_ = plan_cleaning(state, std::move(plan_.memory));
   if (plan_.memory.is_scatter_suspended != was_suspended)
-    access_.host().report(CleanerHost::Severity::kInfo,
-                          was_suspended ? "relocation of scattered records has resumed"
-                                        : "relocation of scattered records is suspended while more than " +
-                                              std::to_string(kManyPartitions) + " partitions are being written");
+    access_.host().report(
+        CleanerHost::Severity::kInfo,
+        was_suspended
+            ? "relocation of scattered records has resumed"
+            : "most scattered records stay in the CommitLog, because their partitions are too small to pay for a copy");
+  punching_.schedule(files, plan_);
   report_shortfall(state, round.files);
   overdue_log_bytes_ = erasure_.report_overdue(files, state.now_ms, state.uptime_ms);
   return carry_out(survey);

@@ -6,7 +6,7 @@
 
 #include "storage/cleaner/compaction/compaction.h"
 #include "storage/cleaner/erasure/log_erasure.h"
-#include "storage/cleaner/erasure/punching.h"
+#include "storage/cleaner/erasure/log_punching.h"
 #include "storage/cleaner/job/cleaner_job.h"
 #include "storage/cleaner/job/repeated_warning.h"
 #include "storage/cleaner/job/store_access.h"
@@ -15,11 +15,12 @@
 
 namespace braid::storage {
 
-/// Describes the directory to plan_cleaning() in each round, and carries out the plan. Its moves go to RelocationJob.
+/// Describes the directory to plan_cleaning() in each round, and carries out the plan. Its moves go to RelocationJob,
+/// and its holes to LogPunchingJob.
 class PlanningJob final : public CleanerJob {
  public:
   /// The arguments must outlive this object.
-  PlanningJob(StoreAccess& access, const CompactionJob& compaction, LogErasure& erasure, PunchingJob& punching,
+  PlanningJob(StoreAccess& access, const CompactionJob& compaction, LogErasure& erasure, LogPunchingJob& punching,
               RelocationJob& relocation)
       : access_(access), compaction_(compaction), erasure_(erasure), punching_(punching), relocation_(relocation) {}
 
@@ -42,7 +43,7 @@ class PlanningJob final : public CleanerJob {
   StoreAccess& access_;
   const CompactionJob& compaction_;
   LogErasure& erasure_;
-  PunchingJob& punching_;
+  LogPunchingJob& punching_;
   RelocationJob& relocation_;
   Plan plan_;
   RepeatedWarning shortfall_warning_{kReclaimingPauseMs};

@@ -20,7 +20,7 @@ class CleanerFaults : public CleanedStoreTest {
  protected:
   void create_topics() {
     world.cleaner_settings.key_bytes_max = 400;
-    world.create(kExpiring, {{.retention_ms = 500}});
+    world.create(kExpiring, {{.retention = {.ms = 500}}});
     world.create(kPermanent, {{.segment_bytes = 10'000}});
     world.create(kCompacted, {{.compacts = true, .dirty_ratio_min = 0, .delete_retention_ms = 500, .segment_ms = 1}});
   }

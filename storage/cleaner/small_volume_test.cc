@@ -2,24 +2,19 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <cstddef>
 #include <cstdint>
-#include <cstring>
 #include <memory>
-#include <span>
 #include <string>
-#include <string_view>
-#include <utility>
 #include <vector>
 
 #include "storage/cleaner/survey/space_report.h"
 #include "storage/commitlog/maintenance/space_reserve.h"
-#include "storage/env/passing_file_system.h"
 #include "storage/inspect/verify_shard.h"
 #include "storage/space/volume_sizes.h"
 #include "storage/testing/cleaned_store.h"
 #include "storage/testing/inspect_lines.h"
+#include "storage/testing/quirky_volume.h"
 
 namespace braid::storage {
 namespace {
@@ -28,56 +23,6 @@ namespace small_volume_test {
 constexpr std::int64_t kMiB = 1 << 20;
 constexpr std::int64_t kGiB = 1 << 30;
 constexpr std::int64_t kValueBytes = 100'000;
-
-/// Adds the peculiarities of real file systems to the one in memory.
-class QuirkyVolume final : public PassingFileSystem {
- public:
-  using PassingFileSystem::PassingFileSystem;
-
-  Result<std::unique_ptr<File>> open(std::string_view path, OpenOptions options) override {
-    TRY(std::unique_ptr<File> file, PassingFileSystem::open(path, options));
-    return std::make_unique<QuirkyFile>(std::move(file), *this);
-  }
-  Result<DiskSpace> space() override {
-    TRY(DiskSpace space, PassingFileSystem::space());
-    space.total_bytes = reports_size ? space.total_bytes : 0;
-    space.available_bytes = reports_size ? space.available_bytes : std::uint64_t{1} << 40;
-    space.total_inodes = total_inodes;
-    space.available_inodes = available_inodes;
-    return space;
-  }
-
-  bool reserves = true;  // false: like ZFS with compression, where neither fallocate nor zeros take space
-  bool punches = true;
-  bool reports_size = true;  // false makes the store size its files as earlier releases did
-  std::uint64_t total_inodes = 0;
-  std::uint64_t available_inodes = 0;
-
- private:
-  class QuirkyFile final : public PassingFile {
-   public:
-    QuirkyFile(std::unique_ptr<File> file, const QuirkyVolume& volume)
-        : PassingFile(std::move(file)), volume_(volume) {}
-    Result<void> allocate(std::uint64_t at, std::uint64_t bytes) override {
-      return volume_.reserves ? PassingFile::allocate(at, bytes) : truncate(std::max(size().value(), at + bytes));
-    }
-    Result<void> punch_hole(FileRange range) override {
-      return volume_.punches ? PassingFile::punch_hole(range) : file_error(EOPNOTSUPP);
-    }
-
-   private:
-    Result<std::size_t> write_some(std::uint64_t at, std::span<const ByteView> pieces) override {
-      const ByteView first = pieces.front();
-      if (volume_.reserves || first.size() < kZerosBytes || first[0] != std::byte{0} ||
-          std::memcmp(first.data(), first.data() + 1, first.size() - 1) != 0)
-        return PassingFile::write_some(at, pieces);
-      TRY_DO(allocate(at, first.size()));
-      return first.size();
-    }
-
-    const QuirkyVolume& volume_;
-  };
-};
 
 class SmallVolume : public testing::TestWithParam<Layout> {
  protected:
@@ -121,7 +66,7 @@ class SmallVolume : public testing::TestWithParam<Layout> {
     return false;
   }
   void limit_to(std::int64_t bytes) {
-    for (auto& [topic, policy] : world.policies) policy.retention_bytes = bytes / topics;
+    for (auto& [topic, policy] : world.policies) policy.retention.bytes = bytes / topics;
   }
   void expect_records(CleanedStore& of) {
     for (int topic = 0; topic < topics; ++topic)

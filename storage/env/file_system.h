@@ -147,6 +147,9 @@ struct DiskSpace {
   std::uint64_t available_bytes = 0;  // to this process: without what is kept for root
   std::uint64_t total_inodes = 0;     // 0 if the file system has no limit
   std::uint64_t available_inodes = 0;
+  /// File::allocated_bytes() does not say what a hole has freed: the file system compresses, or frees whole extents
+  /// only.
+  bool has_inexact_blocks = false;
 };
 
 /// The failed syncs of a FileSystem, by any thread. See SyncWatch.

@@ -8,6 +8,8 @@
 #include "protocol/base/check.h"
 #include "protocol/base/crc32c.h"
 #include "storage/env/aligned_buffer.h"
+#include "storage/env/io_admission.h"
+#include "storage/env/io_scheduler.h"
 #include "storage/env/mapped_file.h"
 #include "storage/env/mapping_limits.h"
 #include "storage/env/mapping_registry.h"
@@ -58,8 +60,9 @@ Result<std::uint32_t> HolePuncher::checksum(FileRange payload, std::uint32_t ear
   return checksum_stored_bytes(*file_, {hole_end, payload.at + payload.bytes - hole_end}, crc);
 }
 
-Result<void> HolePuncher::replace(ByteView header, FileRange payload) {
+Result<void> HolePuncher::replace(ByteView header, FileRange payload, std::size_t unchanged_bytes) {
   const std::uint64_t at = payload.at - header.size();
+  header = header.first(header.size() - unchanged_bytes);
   protocol::check(is_atomic({at, header.size()}), "a placeholder's header is in one sector");
   protocol::check(has_hole(payload), "a placeholder frees a block");
   // The hole separates the header's folio from the end of the file, so no append can race with the direct write.
@@ -75,7 +78,10 @@ Result<void> HolePuncher::replace(ByteView header, FileRange payload) {
 Result<void> HolePuncher::finish() {
   if (holes_.empty()) return protocol::ok();
   TRY_DO(file_->sync());
-  for (const FileRange& hole : holes_) TRY_DO(file_->punch_hole(hole));
+  for (const FileRange& hole : holes_) {
+    const IoPermit permit(file_->scheduler().get(), kIoOperationBytes);  // it changes the file's extents
+    TRY_DO(file_->punch_hole(hole));
+  }
   std::array<std::byte, kDirectAlignmentBytes> block{};
   TRY_DO(file_->read(holes_.back().at, block));
   holes_.clear();

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -45,8 +46,9 @@ class HolePuncher {
   bool has_hole(FileRange payload) const { return hole_in(payload).bytes > 0; }
   /// Continues a CRC-32C over the payload as it will be after finish().
   Result<std::uint32_t> checksum(FileRange payload, std::uint32_t earlier);
-  /// Writes the header that precedes the payload. The run stays as it is if its page cannot be detached.
-  Result<void> replace(ByteView header, FileRange payload);
+  /// Writes the header that precedes the payload, except for its last `unchanged_bytes`. The run stays as it is if its
+  /// page cannot be detached.
+  Result<void> replace(ByteView header, FileRange payload, std::size_t unchanged_bytes = 0);
   /// Punches the holes. Fails with EOPNOTSUPP if the file system only pretends to.
   Result<void> finish();
   PunchOutcome outcome() const { return may_overwrite_ ? PunchOutcome::kDone : PunchOutcome::kPartial; }

@@ -2,12 +2,15 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <filesystem>
@@ -71,6 +74,16 @@ struct CloseDirectory {
   void operator()(DIR* directory) const { static_cast<void>(::closedir(directory)); }  // only read: nothing to lose
 };
 
+/// A network file system may stand for any of the others.
+bool has_inexact_blocks(int descriptor) {
+  constexpr std::uint32_t kZfsMagic = 0x2FC12FC1;
+  constexpr std::uint32_t kBcachefsMagic = 0xCA451A4E;
+  constexpr std::array<std::uint32_t, 4> kTypes{BTRFS_SUPER_MAGIC, kZfsMagic, kBcachefsMagic, NFS_SUPER_MAGIC};
+  struct statfs volume{};
+  return ::fstatfs(descriptor, &volume) != 0 ||
+         std::ranges::find(kTypes, static_cast<std::uint32_t>(volume.f_type)) != kTypes.end();
+}
+
 class PosixFileSystem final : public FileSystem {
  public:
   explicit PosixFileSystem(Descriptor root) : root_(std::move(root)) {}
@@ -91,6 +104,7 @@ class PosixFileSystem final : public FileSystem {
   Result<Descriptor> open_directory(std::string_view directory);
 
   const Descriptor root_;
+  const bool has_inexact_blocks_ = has_inexact_blocks(root_.number());
   const std::shared_ptr<PosixPageFetcher> fetcher_ = std::make_shared<PosixPageFetcher>();
 };
 
@@ -195,7 +209,7 @@ Result<DiskSpace> PosixFileSystem::space() {
   constexpr std::uint64_t kUnlimitedBytes = INT64_MAX / 4;
   const std::uint64_t total_bytes = status.f_blocks * block_bytes;
   return DiskSpace{total_bytes, total_bytes == 0 ? kUnlimitedBytes : status.f_bavail * block_bytes, status.f_files,
-                   status.f_favail};
+                   status.f_favail, has_inexact_blocks_};
 }
 
 }  // namespace

@@ -33,6 +33,11 @@ void SyncTracker::distrust(std::string_view directory) {
   for (std::string path(directory); !path.empty(); path = tracked_parent(path)) durable_directories_.erase(path);
 }
 
+void SyncTracker::forget(std::string_view path) {
+  const std::lock_guard lock(mutex_);
+  changed_files_.erase(std::string(path));
+}
+
 Result<void> SyncTracker::sync(const PathSet& paths) { return sync_with(paths, {}); }
 
 Result<void> SyncTracker::sync_with(const PathSet& paths, PathSet directories) {

@@ -27,6 +27,8 @@ class SyncTracker final : public PassingFileSystem {
   /// Someone else may change the names in this directory and in those above it, without syncing them. The next sync of
   /// a file below one of them includes it again.
   void distrust(std::string_view directory);
+  /// The contents of this file need no sync. Its name still does.
+  void forget(std::string_view path);
   /// Makes only these files and their paths durable, however they were opened.
   Result<void> sync(const PathSet& paths);
 

@@ -1,5 +1,6 @@
 // The LayoutSpace of the commitlog layout.
 #include <algorithm>
+#include <utility>
 
 #include "storage/commitlog/commit_log_store.h"
 #include "storage/commitlog/maintenance/dead_entries.h"
@@ -47,6 +48,12 @@ class CommitLogSpace final : public LayoutSpace {
     if (span.files > 1 || span.begin < found.queue.begin() || span.end > found.queue.end()) return nullptr;
     return index_queue(store_.browser(), geometry_, found, span);
   }
+  std::optional<std::int64_t> cached_timestamp(PartitionId partition, Offset offset) const override {
+    const ConsumeQueue& queue = store_.state().partition(partition)->queue;
+    const auto found = queue.begin() <= offset && offset < queue.end() ? queue.find(offset) : std::nullopt;
+    return found && found->run.timestamp_max != kUnknownTimestamp ? std::optional(found->run.timestamp_max)
+                                                                  : std::nullopt;
+  }
   Result<LogPosition> persist_state(PartitionId partition) override { return store_.persist_state(partition); }
   bool trim_persists_state() const override { return false; }
   std::optional<FilePosition> find_damage(const ReadPlan& plan) const override { return store_.locate(plan); }
@@ -71,6 +78,11 @@ class CommitLogSpace final : public LayoutSpace {
     TRY(const std::uint64_t size, opened->size());
     SharedFile loaded{file.position, static_cast<std::int64_t>(size), state.created_ms.value_or(0)};
     if (state.is_rolled && state.filler) loaded.bytes = bytes_through_filler(geometry_, *state.filler);
+    TRY(const std::uint64_t allocated, opened->allocated_bytes());
+    if (std::cmp_less(allocated, loaded.bytes)) {
+      TRY(const DiskSpace space, files_.space());
+      if (!space.has_inexact_blocks) loaded.hole_bytes = loaded.bytes - static_cast<std::int64_t>(allocated);
+    }
     if (state.created_ms) return loaded;
     EntryHeaderBytes bytes{};
     TRY_DO(opened->read(kSuperblockBytes, bytes));
@@ -92,12 +104,9 @@ class CommitLogSpace final : public LayoutSpace {
   void discard_spare_files() override { store_.background().discard_spare_files(); }
   FileDrops drops() const override { return store_.state().drops(); }
   void forget_drops(LogPosition end) override { store_.forget_drops(end); }
-  Punch prepare_punch() const override {
-    return [&files = files_, dead = DeadEntries(store_.state(), store_.identity().seed,
-                                                store_.background().checkpoints().replay_starts())](
-               LogPosition file, LentBytes lent, const std::function<Result<void>()>& proceed) {
-      return dead.punch(files, file, lent, proceed);
-    };
+  std::shared_ptr<DeadEntries> dead_entries() const override {
+    return std::make_shared<DeadEntries>(files_, store_.state(), store_.identity().seed,
+                                         store_.background().checkpoints().replay_starts());
   }
   std::int64_t reserve_bytes() const override { return store_.background().space_reserve().held_bytes(); }
   Result<void> release_reserve() override { return store_.background().space_reserve().lend(); }

@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "storage/env/file_system.h"
-#include "storage/env/hole_puncher.h"
 #include "storage/files/file_drops.h"
 #include "storage/log_store.h"
 #include "storage/relocation/span.h"
@@ -16,6 +15,7 @@
 namespace braid::storage {
 
 class CommitLogStore;
+class DeadEntries;
 class PartitionStore;
 class SpanIndex;
 class Segment;
@@ -33,6 +33,9 @@ struct SharedFile {
     std::int64_t bytes = 0;
   };
   Living living = {};
+  std::int64_t hole_bytes = 0;  // the part of `bytes` that takes no disk space, where the file system tells
+
+  std::int64_t disk_bytes() const { return bytes - hole_bytes; }
 };
 
 /// How a storage layout uses the disk: what cleaning needs beyond LogStore. Called on the lane.
@@ -54,6 +57,10 @@ class LayoutSpace {
   virtual std::int64_t bytes_below(PartitionId partition, const Cut& cut) const = 0;
   /// For the live part of one of spans(). Null if the partition no longer has its first offset.
   virtual std::unique_ptr<SpanIndex> index_of(PartitionId partition, const Span& span) const = 0;
+  /// The greatest timestamp of the batch that holds the offset in a shared file, if it is known without a read.
+  virtual std::optional<std::int64_t> cached_timestamp(PartitionId /*partition*/, Offset /*offset*/) const {
+    return std::nullopt;
+  }
   /// Makes the partition's kept state durable before anything that is appended later. Fails like LogStore::reserve.
   virtual Result<LogPosition> persist_state(PartitionId partition) = 0;
   /// True if LogStore::trim does that by itself.
@@ -76,7 +83,7 @@ class LayoutSpace {
   virtual void note_relocated(PartitionId /*partition*/) const {}
   /// Any thread. How much of the end of the shared files is also in memory.
   virtual std::int64_t tail_bytes() const { return 0; }
-  /// Any thread. Reads the size and the creation time of a sealed file from the disk.
+  /// Any thread. Reads the sizes and the creation time of a sealed file from the disk.
   virtual Result<SharedFile> load(const SharedFile& file) const { return file; }
   /// Starts a new shared file soon, so that the active one can be freed.
   virtual void roll() {}
@@ -90,11 +97,8 @@ class LayoutSpace {
   /// The drops from shared files that forget_drops() has not covered. They survive a crash.
   virtual FileDrops drops() const { return {}; }
   virtual void forget_drops(LogPosition /*end*/) {}
-  /// Frees the blocks of deleted records inside a sealed shared file; see DeadEntries::punch().
-  using Punch = std::function<Result<PunchOutcome>(LogPosition file, LentBytes lent,
-                                                   const std::function<Result<void>()>& proceed)>;
-  /// The result covers what has been deleted so far. Any thread may call it, once the log has been synced.
-  virtual Punch prepare_punch() const { return {}; }
+  /// Frees the blocks of what has been deleted so far inside the sealed shared files. Null without such files.
+  virtual std::shared_ptr<DeadEntries> dead_entries() const { return nullptr; }
   /// The partition's oldest segment, or null if the layout has none for it.
   virtual std::shared_ptr<Segment> first_segment(PartitionId /*partition*/) const { return nullptr; }
   /// The disk space that release_reserve() would make available.

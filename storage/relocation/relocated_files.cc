@@ -64,11 +64,20 @@ std::string relocated_stem(const PartitionKey& key, const RelocatedSegment& segm
   return segment_stem(relocated_directory(key), segment.info.base) + "." + std::to_string(segment.generation);
 }
 
-PathSet relocated_paths(const PartitionKey& key, std::span<const RelocatedSegment> segments) {
+PathSet RelocatedFiles::paths_to_sync(const PartitionKey& key, std::span<const RelocatedSegment> segments) {
   PathSet paths;
-  for (const RelocatedSegment& segment : segments)
-    for (const char* const suffix : {kLogSuffix, kOffsetIndexSuffix, kTimeIndexSuffix})
-      paths.insert(relocated_stem(key, segment) + suffix);
+  for (const RelocatedSegment& segment : segments) {
+    const std::string stem = relocated_stem(key, segment);
+    paths.insert(stem + kLogSuffix);
+    for (const auto& [suffix, entries] : {std::pair(kOffsetIndexSuffix, segment.info.offset_entries),
+                                          std::pair(kTimeIndexSuffix, segment.info.time_entries)}) {
+      if (entries > 0) {
+        paths.insert(stem + suffix);
+      } else {
+        files_.forget(stem + suffix);
+      }
+    }
+  }
   return paths;
 }
 

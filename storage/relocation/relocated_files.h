@@ -36,8 +36,6 @@ struct RelocatedSegment {
 std::string relocated_directory(const PartitionKey& key);
 /// The path of the segment's files without their suffix.
 std::string relocated_stem(const PartitionKey& key, const RelocatedSegment& segment);
-/// The paths of all files of the segments.
-PathSet relocated_paths(const PartitionKey& key, std::span<const RelocatedSegment> segments);
 
 /// The directory of relocated segments. Every call waits for the disk. Any thread may read; only the cleaner writes.
 class RelocatedFiles {
@@ -65,7 +63,9 @@ class RelocatedFiles {
   std::map<PartitionKey, Offset> take_lost();
   /// Removes the bytes that the segment's .log file has beyond its end.
   Result<void> shrink(const PartitionKey& key, const RelocatedSegment& segment);
-  /// Makes the files from relocated_paths() and the directories above them durable.
+  /// The files of newly written segments that need an fsync. An empty index needs none.
+  PathSet paths_to_sync(const PartitionKey& key, std::span<const RelocatedSegment> segments);
+  /// Makes the files from paths_to_sync() and the directories above them durable.
   Result<void> sync(const PathSet& paths) { return files_.sync(paths); }
   /// Deletes the partition's other files, and bytes beyond the end of its last segment. If a listed segment is missing,
   /// the files that may have replaced it stay, because the catalog may have lost that entry. Returns an unreadable

@@ -88,6 +88,7 @@ class RelocationTable {
   Result<LogPosition> trim_inner(PartitionId partition, const Cut& start);
   /// Trims the wrapped store to some of the boundaries that have become durable.
   void apply_deferred_trims();
+  bool has_deferred_trims() const { return !deferred_trims_.empty(); }
 
   /// These three follow a truncation, a reset and a removal in the wrapped store.
   void note_truncation(PartitionId partition) { ++modify(partition).truncations; }

@@ -139,7 +139,7 @@ class TopicWriters : public testing::Test {
 
   bool expires_after_promotion() {
     const auto cleaning = derive_topic_settings(find("t")->configs, *node().metadata.image()->broker)->cleaning;
-    return cleaning.retention_ms >= 0 || cleaning.retention_bytes >= 0;
+    return cleaning.retention.ms >= 0 || cleaning.retention.bytes >= 0;
   }
 
   TieredNode tiered;

@@ -22,8 +22,8 @@ SimulatedTiering::SimulatedTiering(SimulatedCluster& cluster)
     : cluster_(cluster),
       settings_{.upload_bytes = random_.between(1, 20) * kSimulatedBytesPerOffset,
                 .upload_ms = random_.between(0, 800)} {
-  if (random_.percent(50)) retention_.bytes = random_.between(0, 300) * kSimulatedBytesPerOffset;
-  if (random_.percent(30)) retention_.ms = random_.between(0, 10'000);
+  if (random_.percent(50)) retention_.limits.bytes = random_.between(0, 300) * kSimulatedBytesPerOffset;
+  if (random_.percent(30)) retention_.limits.ms = random_.between(0, 10'000);
 }
 
 std::int64_t SimulatedTiering::now_ms() const { return world_.now.time_since_epoch() / std::chrono::milliseconds(1); }
@@ -173,8 +173,9 @@ void SimulatedTiering::commit(const SimulatedBroker& broker, std::size_t partiti
   if (const std::optional<RemotePartition> next = leader.machine.decide(before, settings_)) {
     if (next->end > before.end) ++upload_count_;
     world_.checkers[partition].insist(
-        next->start == before.start || retention_.ms >= 0 ||
-            (retention_.bytes >= 0 && simulated_bytes(next->start, leader.planned_log_end) >= retention_.bytes),
+        next->start == before.start || retention_.limits.ms >= 0 ||
+            (retention_.limits.bytes >= 0 &&
+             simulated_bytes(next->start, leader.planned_log_end) >= retention_.limits.bytes),
         "retention deleted records that had not expired");
     set_state(partition, *next);
   }

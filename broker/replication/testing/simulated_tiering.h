@@ -55,7 +55,7 @@ class SimulatedTiering {
   SeededRandom& random_ = world_.random;
   SimulatedBucket bucket_{world_};
   TieringSettings settings_;
-  RetentionLimits retention_;
+  RemoteRetention retention_;
   RemoteWriters writers_;
   PerBroker<PerPartition<std::optional<Leader>>> leaders_;
   std::vector<std::pair<std::size_t, RemotePartition>> late_sweeps_;  // of leaders that have been replaced

@@ -68,14 +68,14 @@ ObjectResult<> ManifestBuilder::raise_start(storage::Offset start) {
   return {};
 }
 
-ObjectResult<> ManifestBuilder::expire(const RetentionLimits& limits, std::int64_t local_bytes,
+ObjectResult<> ManifestBuilder::expire(const RemoteRetention& retention, std::int64_t local_bytes,
                                        const storage::AgeClock& ages) {
   const RemoteTotals& totals = manifest_.totals;
   std::int64_t log_bytes = totals.bytes + local_bytes;
-  if (totals.objects == 0 || !limits.is_step_due(totals, log_bytes, ages)) return {};
+  if (totals.objects == 0 || !retention.is_step_due(totals, log_bytes, ages)) return {};
   storage::Offset start = manifest_.start;
   const auto take_expired = [&](const ManifestEntry& object) {
-    if (!limits.expires(object.bytes, object.age_from_ms, log_bytes, ages)) return false;
+    if (!retention.expires(object.bytes, object.age_from_ms, log_bytes, ages)) return false;
     log_bytes -= object.bytes;
     start = object.end;
     return true;

@@ -10,20 +10,21 @@
 
 namespace braid::broker {
 
-/// retention.ms and retention.bytes, which cover both tiers. A negative limit is no limit.
-struct RetentionLimits {
-  std::int64_t ms = -1;
-  std::int64_t bytes = -1;
+/// retention.ms and retention.bytes, which cover both tiers.
+struct RemoteRetention {
+  storage::RetentionLimits limits = {};
   storage::RetentionStep step = {};
 
   /// Whether the oldest object is a step beyond a limit. Only then are the expired objects deleted.
   bool is_step_due(const RemoteTotals& totals, std::int64_t log_bytes, const storage::AgeClock& ages) const {
+    const auto [ms, bytes] = limits;
     return (ms >= 0 && ages.due_ms(totals.oldest_age_from_ms, ms) < ages.now_ms() - step.ms) ||
            (bytes >= 0 && log_bytes - totals.oldest_bytes - step.bytes >= bytes);
   }
   /// Whether the oldest object of a log with `log_bytes` in all has expired.
   bool expires(std::int64_t object_bytes, std::int64_t age_from_ms, std::int64_t log_bytes,
                const storage::AgeClock& ages) const {
+    const auto [ms, bytes] = limits;
     return (ms >= 0 && ages.is_older(age_from_ms, ms)) || (bytes >= 0 && log_bytes - object_bytes >= bytes);
   }
 };
@@ -40,7 +41,7 @@ class ManifestBuilder {
   /// Raises the start to an offset that is not above the end.
   ObjectResult<> raise_start(storage::Offset start);
   /// Raises the start over the objects that have expired, if a step is due. `local_bytes` follow the last object.
-  ObjectResult<> expire(const RetentionLimits& limits, std::int64_t local_bytes, const storage::AgeClock& ages);
+  ObjectResult<> expire(const RemoteRetention& retention, std::int64_t local_bytes, const storage::AgeClock& ages);
   /// Stores the new pages, and then the manifest.
   ObjectResult<> store();
 

@@ -124,21 +124,21 @@ TEST_F(RemoteManifestTree, TheTotalsFollowTheStartIntoPages) {
 }
 
 TEST_F(RemoteManifestTree, ExpiryWaitsForAStepAndKeepsAtLeastTheLimit) {
-  const auto start_after = [&](RetentionLimits limits, std::int64_t local_bytes) {
+  const auto start_after = [&](RemoteRetention limits, std::int64_t local_bytes) {
     ManifestBuilder builder = next_builder();
     EXPECT_TRUE(builder.expire(limits, local_bytes, storage::AgeClock(protocol::WallTime{2000})).has_value());
     return builder.manifest().start.value;
   };
   EXPECT_EQ(start_after({}, 0), 0);
-  EXPECT_EQ(start_after({.bytes = 250}, 0), 10 * (kObjects - 3));
-  EXPECT_EQ(start_after({.bytes = 250}, 50), 10 * (kObjects - 2));
-  EXPECT_EQ(start_after({.bytes = 0}, 0), 10 * kObjects);
-  EXPECT_EQ(start_after({.ms = 950}, 0), 500);
-  EXPECT_EQ(start_after({.ms = 950, .step = {.ms = 50}}, 0), 0);
-  EXPECT_EQ(start_after({.ms = 950, .step = {.ms = 49}}, 0), 500);
-  EXPECT_EQ(start_after({.bytes = 100 * kObjects, .step = {.bytes = 401}}, 500), 0);
-  EXPECT_EQ(start_after({.bytes = 100 * kObjects, .step = {.bytes = 400}}, 500), 50);
-  EXPECT_EQ(start_after({.ms = INT64_MAX}, 0), 0);
+  EXPECT_EQ(start_after({.limits = {.bytes = 250}}, 0), 10 * (kObjects - 3));
+  EXPECT_EQ(start_after({.limits = {.bytes = 250}}, 50), 10 * (kObjects - 2));
+  EXPECT_EQ(start_after({.limits = {.bytes = 0}}, 0), 10 * kObjects);
+  EXPECT_EQ(start_after({.limits = {.ms = 950}}, 0), 500);
+  EXPECT_EQ(start_after({.limits = {.ms = 950}, .step = {.ms = 50}}, 0), 0);
+  EXPECT_EQ(start_after({.limits = {.ms = 950}, .step = {.ms = 49}}, 0), 500);
+  EXPECT_EQ(start_after({.limits = {.bytes = 100 * kObjects}, .step = {.bytes = 401}}, 500), 0);
+  EXPECT_EQ(start_after({.limits = {.bytes = 100 * kObjects}, .step = {.bytes = 400}}, 500), 50);
+  EXPECT_EQ(start_after({.limits = {.ms = INT64_MAX}}, 0), 0);
 }
 
 }  // namespace

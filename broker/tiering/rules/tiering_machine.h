@@ -19,7 +19,7 @@ namespace braid::broker {
 struct TieringFacts {
   const RemotePartition& remote;  // durably committed
   const TieringSettings& settings;
-  RetentionLimits retention;
+  RemoteRetention retention;
   storage::Offset local_start;
   storage::Offset stable_end;  // the last stable offset
   storage::Offset end;
@@ -41,7 +41,7 @@ struct UpdatePlan {
   storage::Offset begin = {};  // the range to upload, which may be empty
   storage::Offset end = {};
   std::int64_t object_bytes = 0;
-  RetentionLimits retention = {};
+  RemoteRetention retention = {};
   std::int64_t backlog_bytes_min = 0;  // from `begin` on
   storage::AgeClock ages = {};
   bool looks_first = false;            // for another cluster's manifests

@@ -23,7 +23,7 @@ struct TieredPartition {
   std::shared_ptr<RemoteWriteCounters> counters;
   TieringMachine machine;
   TaskControl* task = nullptr;     // while one runs
-  RetentionLimits retention = {};  // with which the last task began
+  RemoteRetention retention = {};  // with which the last task began
   OffsetGap expired = {};          // by that task, until it is committed
   std::vector<UploadId> suspects = {};
   std::string problem = {};  // why the last task failed, unless the store as a whole did

@@ -184,8 +184,8 @@ void TieredPartitions::finish_commit(TieredPartition& tiered) {
   tiered.may_leave_objects = false;
   tiered.machine.commit_finished(latest);
   const auto [begin, end] = std::exchange(tiered.expired, {});
-  const RetentionLimits& limits = tiered.retention;
-  if (begin < end && end <= latest.start && (limits.ms >= 0 || limits.bytes >= 0))
+  const storage::RetentionLimits& limits = tiered.retention.limits;
+  if (begin < end && end <= latest.start && limits.deletes())
     deletions_.note_remote(tiered.partition->topic().name, storage::QueueId{tiered.index}, {begin, end}, limits.ms,
                            limits.bytes);
 }
@@ -263,18 +263,17 @@ TieringFacts TieredPartitions::facts_of(const TopicImage& topic, const Partition
   const TopicSettings& settings = *topic.settings;
   const storage::PartitionView view = partition.view();
   const Disk disk = disk_of(partition);
-  TieringFacts facts{
-      .remote = remote_or_default(settings, partition.place().index),
-      .settings = *settings.tiering,
-      .retention = {disk.holds_retention ? -1 : settings.cleaning.retention_ms, settings.cleaning.retention_bytes},
-      .local_start = view.start,
-      .stable_end = partition.last_stable_offset(),
-      .end = view.end,
-      .appended_bytes = partition.appended_bytes(),
-      .disk_is_nearly_full = disk.is_nearly_full,
-      .now_ms = context_.now_ms(),
-      .disk_is_full = disk.is_full,
-      .ages = context_.lane.ages()};
+  TieringFacts facts{.remote = remote_or_default(settings, partition.place().index),
+                     .settings = *settings.tiering,
+                     .retention = {disk.holds_retention ? storage::RetentionLimits{} : settings.cleaning.retention},
+                     .local_start = view.start,
+                     .stable_end = partition.last_stable_offset(),
+                     .end = view.end,
+                     .appended_bytes = partition.appended_bytes(),
+                     .disk_is_nearly_full = disk.is_nearly_full,
+                     .now_ms = context_.now_ms(),
+                     .disk_is_full = disk.is_full,
+                     .ages = context_.lane.ages()};
   if (!disk.is_nearly_full && !disk.is_full) facts.retention.step = storage::retention_step(settings.cleaning);
   if (disk.approvals == nullptr) return facts;
   const ExpiryApprovals::Key key(topic.id, partition.place().index);
@@ -294,7 +293,7 @@ void TieredPartitions::announce_expiry(Topic& topic, const TopicImage& image, co
     topic.has_announced_expiry = false;
   if (left_ms <= 0 || topic.has_announced_expiry) return;
   const RemotePartition& remote = remote_or_default(*image.settings, partition.place().index);
-  const RetentionLimits limits{.ms = image.settings->cleaning.retention_ms};
+  const storage::RetentionLimits& limits = image.settings->cleaning.retention;
   if (!remote.has_records() || limits.ms < (disk_of(partition).holds_retention ? 0 : left_ms) ||
       storage::later_by(remote.totals.oldest_age_from_ms, limits.ms) >= storage::later_by(context_.wall_ms(), left_ms))
     return;

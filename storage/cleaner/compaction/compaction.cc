@@ -32,6 +32,7 @@ void CompactionJob::cancel() {
 }
 
 Result<void> CompactionJob::step(std::int64_t now_ms) {
+  SegmentCommits commits(access_);
   do {
     if (!partition_) partition_ = queue_.take();
     if (pass_ == nullptr && access_.is_replacing(partition_->entry.key)) {  // a segment is being shrunk
@@ -39,13 +40,13 @@ Result<void> CompactionJob::step(std::int64_t now_ms) {
       continue;
     }
     const bool was_due = due_end_.has_value();
-    const Result<Work> work = was_due ? compact(now_ms) : check(now_ms);
+    const Result<Work> work = was_due ? compact(now_ms, commits) : check(now_ms);
     if (work.has_error()) TRY_DO(access_.contain(work.error(), "compaction", *partition_));
     if (work.has_value() && *work == Work::kDone) access_.blocked_compactions().forget(partition_->id);
     if (work.has_error() || *work == Work::kDone) drop_partition();
-    if (was_due) break;
-  } while (has_work() && !access_.step_is_over());
-  return protocol::ok();
+    if (was_due && partition_) break;  // the sweep frees a replaced range before the next one is copied
+  } while (has_work() && !commits.is_full() && !access_.step_is_over());
+  return commits.commit();
 }
 
 Result<Work> CompactionJob::check(std::int64_t now_ms) {
@@ -57,14 +58,15 @@ Result<Work> CompactionJob::check(std::int64_t now_ms) {
   return done_if(!due_end_);
 }
 
-Result<Work> CompactionJob::compact(std::int64_t now_ms) {
+Result<Work> CompactionJob::compact(std::int64_t now_ms, SegmentCommits& commits) {
   TRY_DO(access_.refresh_if_current(*partition_));
   if (pass_ == nullptr) {
     options_.begin = std::max(options_.begin, partition_->entry.start);
     options_.end = *due_end_;
+    TRY_DO(commits.prepare());
     TRY(pass_, CompactionPass::begin(access_, *partition_, holes_[partition_->id], options_));
   }
-  TRY(const Work work, pass_->step(now_ms));
+  TRY(const Work work, pass_->step(now_ms, commits));
   if (work == Work::kRemains) return work;
   options_.begin = std::max(pass_->next_begin(), partition_->entry.start);
   pass_ = nullptr;

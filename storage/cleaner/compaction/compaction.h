@@ -17,7 +17,8 @@
 namespace braid::storage {
 
 /// Compacts the partitions that are due, one after the other and in steps. A partition takes as many passes as the key
-/// memory requires. An error is reported and confined to its partition; only shutdown is returned.
+/// memory requires. The partitions that a step completes are committed together. An error is reported and confined to
+/// its partition, unless it concerns that commit.
 class CompactionJob final : public CleanerJob {
  public:
   /// The argument must outlive this object.
@@ -38,7 +39,7 @@ class CompactionJob final : public CleanerJob {
  private:
   /// Both return kDone when nothing remains to be done for the current partition.
   Result<Work> check(std::int64_t now_ms);
-  Result<Work> compact(std::int64_t now_ms);
+  Result<Work> compact(std::int64_t now_ms, SegmentCommits& commits);
   void cancel();
   void drop_partition();
 

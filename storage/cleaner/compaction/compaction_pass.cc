@@ -20,6 +20,37 @@ Offset end_of_segment(const RelocatedSegment& segment) { return segment.info.end
 CompactionPass::Range::Range(StoreAccess& access, const SurveyedPartition& partition, Offset from)
     : begin(from), spans(partition.spans), segments(access, partition), tracker(spans, from) {}
 
+/// A finished range that waits for its commit. It may outlive the pass.
+struct CompactionPass::Replacement {
+  SurveyedPartition partition;
+  std::unique_ptr<Range> range;
+  Offset end;
+  Offset clean_end;
+  std::optional<std::int64_t> horizon_ms;
+  bool ends_pass = false;
+  bool is_recorded = false;
+
+  /// On the lane.
+  Result<LogPosition> record(StoreAccess& access) {
+    if (!access.is_current(partition)) return make_error_code(StorageErrc::stale_read);
+    RelocationEntry changed = access.store().table().entry(partition.id);
+    range->segments.apply(changed, range->begin, end);
+    CompactionProgress& progress = changed.compaction;
+    progress.clean_end = std::max(progress.clean_end, clean_end);
+    // Until the pass is complete, the old horizon stands for the ranges that it has not reached.
+    if (ends_pass) progress.horizon_ms.reset();
+    if (horizon_ms) progress.horizon_ms = std::min(progress.horizon_ms.value_or(*horizon_ms), *horizon_ms);
+
+    access.host().keep_producers(changed.key, progress.clean_end);
+    TRY(const LogPosition position,
+        access.store().commit(partition.id, std::move(changed), range->tracker.cut().dead_bytes));
+    access.counters().compaction_written_bytes += range->segments.writer().written_bytes();
+    access.counters().compactions += ends_pass ? 1 : 0;
+    is_recorded = true;
+    return position;
+  }
+};
+
 CompactionPass::CompactionPass(StoreAccess& access, SurveyedPartition& partition, CompactionHoles& holes,
                                const Options& options, Compactor::Options rules)
     : access_(access),
@@ -33,7 +64,6 @@ CompactionPass::CompactionPass(StoreAccess& access, SurveyedPartition& partition
 Result<std::unique_ptr<CompactionPass>> CompactionPass::begin(StoreAccess& access, SurveyedPartition& partition,
                                                               CompactionHoles& holes, const Options& options) {
   TRY_DO(holes.review(access, partition));
-  TRY_DO(access.prepare_segments());
   Compactor::Options rules{.dirty_begin = options.begin, .key_bytes_max = options.key_bytes_max};
   // A replay after a restart can list aborted transactions of the clean part again. This pass drops them too.
   const auto load = [&] {
@@ -43,20 +73,20 @@ Result<std::unique_ptr<CompactionPass>> CompactionPass::begin(StoreAccess& acces
   return std::unique_ptr<CompactionPass>(new CompactionPass(access, partition, holes, options, std::move(rules)));
 }
 
-Result<Work> CompactionPass::step(std::int64_t now_ms) {
+Result<Work> CompactionPass::step(std::int64_t now_ms, SegmentCommits& commits) {
   if (position_ < partition_.entry.start) {
     position_ = partition_.entry.start;
     range_.reset();  // all that it has copied is deleted
   }
   if (!has_keys_) {
     TRY_DO(collect_keys());
-    return Work::kRemains;
+    if (!has_keys_ || access_.step_is_over()) return Work::kRemains;
   }
   if (!range_ && position_ >= compactor_.scanned_end()) return Work::kDone;
   if (!range_) TRY_DO(skip_holes(compactor_.scanned_end()));
   if (!range_ && position_ >= compactor_.scanned_end()) {  // an empty range records that the pass is complete
-    range_.emplace(access_, partition_, position_);
-    TRY_DO(replace_range());
+    range_ = std::make_unique<Range>(access_, partition_, position_);
+    TRY_DO(replace_range(commits));
     return Work::kDone;
   }
 
@@ -65,7 +95,7 @@ Result<Work> CompactionPass::step(std::int64_t now_ms) {
     TRY_DO(wait_for_space());
     return Work::kRemains;
   }
-  if (!range_) range_.emplace(access_, partition_, position_);
+  if (!range_) range_ = std::make_unique<Range>(access_, partition_, position_);
   compactor_.set_time(now_ms, partition_.new_horizon_ms(now_ms),
                       [this](std::int64_t horizon_ms) { return partition_.horizon_due_ms(horizon_ms); });
   Work range_work = Work::kRemains;
@@ -75,7 +105,7 @@ Result<Work> CompactionPass::step(std::int64_t now_ms) {
   };
   TRY_DO(scan(std::max(compactor_.scanned_end(), partition_.entry.boundary), copy_batch));
   if (range_work == Work::kRemains) return Work::kRemains;
-  TRY_DO(replace_range());
+  TRY_DO(replace_range(commits));
   return done_if(position_ >= compactor_.scanned_end());
 }
 
@@ -179,43 +209,27 @@ Result<Work> CompactionPass::copy(const protocol::RecordBatch& batch, std::int64
                  std::ranges::binary_search(entry.segments, position_, {}, end_of_segment));
 }
 
-Result<void> CompactionPass::replace_range() {
-  const PartitionKey key = partition_.entry.key;
-  TRY_DO(range_->segments.finish());
-  TRY_DO(access_.change_each(1, [&](std::size_t) { return commit(); }));
-  access_.counters().compaction_written_bytes += range_->segments.writer().written_bytes();
-  range_.reset();
+Result<void> CompactionPass::replace_range(SegmentCommits& commits) {
+  const bool ends_pass = position_ >= compactor_.scanned_end();
+  const Offset clean_end = std::min(position_, compactor_.scanned_end());
+  const auto replacement = std::make_shared<Replacement>(
+      Replacement{partition_, std::move(range_), position_, clean_end, compactor_.next_horizon_ms(), ends_pass});
+  std::function<void()> prune_aborted;
+  if (removes_aborted_)
+    prune_aborted = [&host = access_.host(), key = partition_.entry.key, clean_end] { host.compacted(key, clean_end); };
+  TRY_DO(replacement->range->segments.finish(
+      commits, [&access = access_, replacement] { return replacement->record(access); }, std::move(prune_aborted)));
   waited_ms_ = 0;
+  if (ends_pass && compactor_.oversized_batches() > 0)
+    access_.host().report(CleanerHost::Severity::kWarning,
+                          "compaction of " + partition_.name() + " kept " +
+                              std::to_string(compactor_.oversized_batches()) +
+                              " batches that are too large to decompress, and the tombstones after them");
+  if (ends_pass && next_begin() >= options_.end) return protocol::ok();
 
-  CleanerHost& host = access_.host();
-  if (removes_aborted_) {
-    TRY_DO(access_.sync());
-    TRY_DO(host.on_lane([&] { host.compacted(key, std::min(position_, compactor_.scanned_end())); }));
-  }
-  if (position_ < compactor_.scanned_end()) return protocol::ok();
-  ++access_.counters().compactions;
-  if (compactor_.oversized_batches() > 0)
-    host.report(CleanerHost::Severity::kWarning,
-                "compaction of " + partition_.name() + " kept " + std::to_string(compactor_.oversized_batches()) +
-                    " batches that are too large to decompress, and the tombstones after them");
-  return protocol::ok();
-}
-
-Result<LogPosition> CompactionPass::commit() {
-  if (!access_.is_current(partition_)) return make_error_code(StorageErrc::stale_read);
-  RelocationEntry changed = access_.store().table().entry(partition_.id);
-  range_->segments.apply(changed, range_->begin, position_);
-  CompactionProgress& progress = changed.compaction;
-  progress.clean_end = std::max(progress.clean_end, std::min(position_, compactor_.scanned_end()));
-  // Until the pass is complete, the old horizon stands for the ranges that it has not reached.
-  if (position_ >= compactor_.scanned_end()) progress.horizon_ms.reset();
-  if (const std::optional<std::int64_t> next_ms = compactor_.next_horizon_ms())
-    progress.horizon_ms = std::min(progress.horizon_ms.value_or(*next_ms), *next_ms);
-
-  access_.host().keep_producers(changed.key, progress.clean_end);
-  auto position = access_.store().commit(partition_.id, std::move(changed), range_->tracker.cut().dead_bytes);
-  access_.refresh(partition_);
-  return position;
+  // A later range may remove a tombstone, which requires that this one has removed the values before it.
+  TRY_DO(commits.commit());
+  return replacement->is_recorded ? access_.refresh_if_current(partition_) : make_error_code(StorageErrc::stale_read);
 }
 
 }  // namespace braid::storage

@@ -32,13 +32,15 @@ class CompactionPass {
     std::size_t key_bytes_max = 0;
     std::int64_t sharers = 1;  // the compacted partitions with records in shared files
   };
-  /// The references must outlive the result. The caller refreshes `partition` before this call and before each step.
+  /// The references must outlive the result. The caller refreshes `partition` before this call and before each step,
+  /// and has called SegmentCommits::prepare() since the survey.
   static Result<std::unique_ptr<CompactionPass>> begin(StoreAccess& access, SurveyedPartition& partition,
                                                        CompactionHoles& holes, const Options& options);
 
   /// Continues until the cleaner's step ends or a range has been replaced. Returns kDone when the pass is complete.
+  /// The last range of the partition's last pass is left in `commits`, and all others are committed at once.
   /// After an error the pass must be discarded; the ranges that it has replaced remain.
-  Result<Work> step(std::int64_t now_ms);
+  Result<Work> step(std::int64_t now_ms, SegmentCommits& commits);
   bool moves_boundary() const { return has_keys_ && position_ >= partition_.entry.boundary; }
   /// Once the pass is complete: Options::begin for the next one.
   Offset next_begin() const { return compactor_.held_tombstone().value_or(compactor_.scanned_end()); }
@@ -54,6 +56,7 @@ class CompactionPass {
     CutTracker tracker;
     std::int64_t read_bytes = 0;
   };
+  struct Replacement;
 
   CompactionPass(StoreAccess& access, SurveyedPartition& partition, CompactionHoles& holes, const Options& options,
                  Compactor::Options rules);
@@ -69,8 +72,7 @@ class CompactionPass {
   Result<void> wait_for_space();
   /// Returns kDone if the range ends with this batch.
   Result<Work> copy(const protocol::RecordBatch& batch, std::int64_t written_bytes_max);
-  Result<void> replace_range();
-  Result<LogPosition> commit();
+  Result<void> replace_range(SegmentCommits& commits);
 
   StoreAccess& access_;
   SurveyedPartition& partition_;
@@ -80,7 +82,7 @@ class CompactionPass {
   Compactor compactor_;
   bool has_keys_ = false;
   Offset position_;
-  std::optional<Range> range_;
+  std::unique_ptr<Range> range_;
   std::optional<std::int64_t>
       spared_bytes_;  // the free space left to others, set once the disk has been short of space
   std::int64_t waited_ms_ = 0;

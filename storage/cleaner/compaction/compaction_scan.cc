@@ -32,7 +32,7 @@ std::string advise_unblocking(const SurveyedPartition& partition, Offset resume)
   };
   const std::string offset = std::to_string(resume.value);
   std::string advice = "If no replica or backup has the records, resume compaction with ";
-  if (partition.configured.retention_ms < 0 && partition.configured.retention_bytes < 0)
+  if (!partition.configured.retention.deletes())
     advice += command("alter",
                       "--config cleanup.policy=compact,delete --config retention.ms=-1 --config retention.bytes=-1") +
               " and then ";

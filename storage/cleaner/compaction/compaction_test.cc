@@ -158,7 +158,7 @@ TEST_P(Compaction, CombinesWithRetentionAndSurvivesAChangeOfPolicy) {
   world.create(1, kEager);
   fill(1, 20, 1000, 10);
   world.clean();
-  policy().retention_ms = 70;
+  policy().retention.ms = 70;
   world.clean();
   expect_contents(1, world.appended_from(1, 13));
   policy() = {};

@@ -23,7 +23,7 @@ std::int64_t segment_deadline_ms(const SurveyedPartition& partition, const Span&
                                  bool is_inherited, std::int64_t now_ms, std::int64_t check_interval_ms) {
   const CleaningPolicy& policy = partition.configured;
   const auto expiry_ms = [&](std::int64_t timestamp) {
-    return policy.retention_ms >= 0 && timestamp >= 0 ? partition.due_ms(timestamp, policy.retention_ms) : INT64_MAX;
+    return policy.retention.ms >= 0 && timestamp >= 0 ? partition.due_ms(timestamp, policy.retention.ms) : INT64_MAX;
   };
   const std::int64_t first_expiry_ms = expiry_ms(span.first_timestamp);
   const std::int64_t assumed_ms = first_expiry_ms <= now_ms ? first_expiry_ms : std::min(span.first_timestamp, seen_ms);
@@ -83,21 +83,20 @@ void SegmentDeadlines::clock_jumped(std::int64_t from_ms, std::int64_t to_ms) {
 }
 
 SegmentRolling SegmentBudget::for_shrinking(const CleaningPolicy& policy) const {
-  const bool has_retention = policy.retention_ms >= 0 || policy.retention_bytes >= 0;
   const std::int64_t share = kTimedSegmentsPerDirectory / std::max<std::int64_t>(partitions, 1);
-  return {has_retention ? std::max({policy.segment_ms, check_interval_ms, std::int64_t{1}}) : INT64_MAX,
+  return {policy.retention.deletes() ? std::max({policy.segment_ms, check_interval_ms, std::int64_t{1}}) : INT64_MAX,
           std::clamp(share, kTimedSegmentsMin, kTimedSegmentsMax)};
 }
 
 SegmentRolling SegmentBudget::for_relocation(const CleaningPolicy& policy) const {
   SegmentRolling rolling = for_shrinking(policy);
   const auto fits = [&](std::int64_t span_ms) {
-    return later_by(policy.retention_ms, check_interval_ms) / span_ms < rolling.segments_max;
+    return later_by(policy.retention.ms, check_interval_ms) / span_ms < rolling.segments_max;
   };
   if (!fits(rolling.span_ms)) rolling.span_ms = INT64_MAX;
   // retention.bytes passes through a segment at the rate of later traffic, which may be somewhat lower.
   const std::int64_t shorter_ms = std::max({policy.segment_ms / 4 * 3, check_interval_ms, std::int64_t{1}});
-  if (policy.retention_bytes >= 0 && rolling.span_ms < INT64_MAX && fits(shorter_ms)) rolling.span_ms = shorter_ms;
+  if (policy.retention.bytes >= 0 && rolling.span_ms < INT64_MAX && fits(shorter_ms)) rolling.span_ms = shorter_ms;
   return rolling;
 }
 

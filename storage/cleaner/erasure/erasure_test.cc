@@ -98,18 +98,17 @@ class ErasureByCause : public Erasure, public testing::WithParamInterface<Cause>
 
 INSTANTIATE_TEST_SUITE_P(
     Causes, ErasureByCause,
-    testing::Values(Cause{"retention", {.retention_ms = 20'000}, [](Erasure& test) { test.wait(20'000); }},
-                    Cause{
-                        "retention_step", {.retention_ms = 320'000}, [](Erasure& test) { test.world.clean(319'000); }},
-                    Cause{"delete_records", {}, &Erasure::delete_records},
-                    Cause{"delete_topic", {}, &Erasure::delete_topic},
-                    Cause{"second_copies", {.relocate_after_ms = 0}, &Erasure::delete_topic},
-                    Cause{"tombstone",
-                          {.compacts = true, .compaction_lag_ms_max = 1000},
-                          [](Erasure& test) {
-                            test.world.append(kPersonal, {{"alice", std::nullopt}});
-                            test.wait(kCheckMs);
-                          }}),
+    testing::Values(
+        Cause{"retention", {.retention = {.ms = 20'000}}, [](Erasure& test) { test.wait(20'000); }},
+        Cause{"retention_step", {.retention = {.ms = 320'000}}, [](Erasure& test) { test.world.clean(319'000); }},
+        Cause{"delete_records", {}, &Erasure::delete_records}, Cause{"delete_topic", {}, &Erasure::delete_topic},
+        Cause{"second_copies", {.relocate_after_ms = 0}, &Erasure::delete_topic},
+        Cause{"tombstone",
+              {.compacts = true, .compaction_lag_ms_max = 1000},
+              [](Erasure& test) {
+                test.world.append(kPersonal, {{"alice", std::nullopt}});
+                test.wait(kCheckMs);
+              }}),
     [](const auto& test) { return test.param.name; });
 
 TEST_P(ErasureByCause, HappensInTimeButNoSoonerThanNeeded) {
@@ -135,7 +134,7 @@ TEST_P(ErasureByCause, IsNotPostponedOrForgottenByRestarts) {
 }
 
 TEST_F(Erasure, CountsFromTheExpiryIfTheTopicIsDeletedBeforeItsStep) {
-  write_beside_kept({.retention_ms = 16 * kSegmentMs});
+  write_beside_kept({.retention = {.ms = 16 * kSegmentMs}});
   world.clean(16 * kSegmentMs + kSegmentMs / 2);
   ASSERT_EQ(world.view(kPersonal).start, Offset{0});
   delete_topic();
@@ -144,7 +143,7 @@ TEST_F(Erasure, CountsFromTheExpiryIfTheTopicIsDeletedBeforeItsStep) {
 }
 
 TEST_F(Erasure, CountsFromAnExpiryDuringADowntime) {
-  write_beside_kept({.retention_ms = 1000});
+  write_beside_kept({.retention = {.ms = 1000}});
   world.advance(kSegmentMs / 2);
   restart();
   wait(1000 + kSegmentMs / 2 + kCheckMs);
@@ -289,7 +288,7 @@ TEST_F(Erasure, AReusedFileKeepsNothingAfterItsLastEntry) {
 }
 
 TEST_F(Erasure, CopiesNothingOnAQuietBrokerWhereEverythingExpires) {
-  world.create(kPersonal, {{.retention_ms = 3 * kSegmentMs, .segment_ms = kSegmentMs}});
+  world.create(kPersonal, {{.retention = {.ms = 3 * kSegmentMs}, .segment_ms = kSegmentMs}});
   write_secret();
   for (std::int64_t passed_ms = 0; passed_ms < 4 * kSegmentMs + kCheckMs; passed_ms += 5000) {
     world.append(kPersonal, {{"bob", "public"}});

@@ -41,10 +41,7 @@ Result<void> LogErasure::run_round(const CleanerRound& round) {
     const SurveyedPartition& partition = survey[loss.partition];
     if (!layout.contains(partition.id)) return;  // its removal names the files
     const CleaningPolicy& policy = partition.configured;
-    // erasure_ms() allows for a step, but the wait for a whole span can be longer.
-    const std::int64_t waited_ms = survey.size() > kManyPartitions ? whole_span_wait_ms(policy.segment_ms) : 0;
-    const std::int64_t late_ms = std::max<std::int64_t>(waited_ms - retention_step(policy).ms, 0);
-    const std::int64_t passed_ms = policy.retention_ms >= 0 ? unchecked_ms + late_ms : 0;
+    const std::int64_t passed_ms = policy.retention.ms >= 0 ? unchecked_ms : 0;
     deadlines_.note_files(layout.files_with(partition.id, loss.begin, loss.end),
                           std::max(erasure_ms(policy), passed_ms) - passed_ms, now_ms);
   }));
@@ -132,7 +129,7 @@ std::int64_t LogErasure::report_overdue(std::span<const FileUse> files, std::int
   };
   for (const FileUse& use : files) {
     largest_bytes = std::max(largest_bytes, use.file.bytes);
-    count(use.file.position, use.file.bytes - use.live_bytes());
+    count(use.file.position, use.dead_bytes());
   }
   for (const SpareFile& spare : spares_) count(spare.position, largest_bytes);
   if (oldest && overdue_warning_.admit(bytes, uptime_ms)) {

@@ -49,21 +49,24 @@ void ShrinkingJob::clock_jumped(std::int64_t from_ms, std::int64_t to_ms) {
 }
 
 Result<void> ShrinkingJob::step(std::int64_t now_ms) {
+  SegmentCommits commits(access_);
   do {
     if (!copy_) {
+      if (access_.is_replacing(waiting_.front().partition.entry.key) &&
+          waiting_.front().partition.id != compaction_.current_partition())
+        break;  // its other segment waits for the commit
       Task task = std::move(waiting_.front());
       waiting_.pop_front();
       if (task.partition.id != compaction_.current_partition())
         TRY_DO(access_.contain(begin(task, now_ms), activity(), task.partition));
       if (!copy_) continue;
     }
-    const Result<Work> work = copy_batches();
+    const Result<Work> work = copy_batches(commits);
     if (work.has_error()) TRY_DO(access_.contain(work.error(), activity(), copy_->partition));
     if (work.has_value() && *work == Work::kRemains) break;
     copy_.reset();
-    segments_.reset();
-  } while (has_work() && !access_.step_is_over());
-  return protocol::ok();
+  } while (has_work() && !commits.is_full() && !access_.step_is_over());
+  return commits.commit();
 }
 
 Result<void> ShrinkingJob::begin(Task& task, std::int64_t now_ms) {
@@ -83,20 +86,22 @@ Result<void> ShrinkingJob::begin(Task& task, std::int64_t now_ms) {
                               "erasing them needs " + std::to_string((needed_bytes >> 20) + 1) + " MiB of free space");
     return protocol::ok();
   }
-  segments_.emplace(access_, partition, access_.segment_budget().for_shrinking(partition.configured));
-  copy_ = Copy{{partition, *span}, now_ms, span->begin};
+  if (span->end > task.span.end) TRY_DO(access_.sync());  // no crash may take back what has arrived since the survey
+  const SegmentRolling rolling = access_.segment_budget().for_shrinking(partition.configured);
+  copy_ =
+      Copy{{partition, *span}, now_ms, span->begin, std::make_shared<SegmentReplacement>(access_, partition, rolling)};
   return protocol::ok();
 }
 
-Result<Work> ShrinkingJob::copy_batches() {
+Result<Work> ShrinkingJob::copy_batches(SegmentCommits& commits) {
   Copy& copy = *copy_;
   // After a truncation, the names of the new files may belong to live segments.
   bool exists = false;
   TRY_DO(access_.host().on_lane([&] { exists = access_.exists(copy.partition); }));
   if (!exists) return Work::kDone;
-  if (segments_->writer().written_bytes() == 0) TRY_DO(access_.prepare_segments());
+  if (copy.segments->writer().written_bytes() == 0) TRY_DO(commits.prepare());
   const auto append = [&](const protocol::RecordBatch& batch) -> Result<ScanStep> {
-    TRY_DO(segments_->writer().append(batch.bytes()));
+    TRY_DO(copy.segments->writer().append(batch.bytes()));
     copy.position = Offset{batch.next_offset()};
     access_.spend(2 * batch.bytes().size());
     return continue_if(!access_.step_is_over());
@@ -105,16 +110,12 @@ Result<Work> ShrinkingJob::copy_batches() {
   if (copy.position < copy.span.end) return Work::kRemains;
   if (copy.position > copy.span.end) return make_error_code(StorageErrc::stale_read);
 
-  TRY_DO(segments_->finish());
-  TRY_DO(access_.change_each(1, [&](std::size_t) { return commit(); }));
-  access_.counters().shrinking_written_bytes += segments_->writer().written_bytes();
-  deadlines_.note_shrinking(copy.partition.id, copy.span, copy.begun_ms);
+  TRY_DO(copy.segments->finish(commits, [this, copy] { return record(copy); }));
   return Work::kDone;
 }
 
 // Meanwhile the log start may have moved, and relocation may have added segments.
-Result<LogPosition> ShrinkingJob::commit() {
-  const Copy& copy = *copy_;
+Result<LogPosition> ShrinkingJob::record(const Copy& copy) {
   if (!access_.exists(copy.partition)) return make_error_code(StorageErrc::stale_read);
   RelocationEntry changed = access_.store().table().entry(copy.partition.id);
   const auto& segments = changed.segments;
@@ -123,9 +124,12 @@ Result<LogPosition> ShrinkingJob::commit() {
                                          : segments.empty() || changed.boundary == copy.span.begin;
   if (!is_unchanged || changed.start >= copy.span.end || changed.generation != copy.partition.entry.generation)
     return make_error_code(StorageErrc::stale_read);
-  segments_->apply(changed, copy.span.begin, copy.span.end);
-  return access_.store().commit(copy.partition.id, std::move(changed),
-                                copy.span.dead_bytes.value_or(0) + copy.span.bytes);
+  copy.segments->apply(changed, copy.span.begin, copy.span.end);
+  TRY(const LogPosition position, access_.store().commit(copy.partition.id, std::move(changed),
+                                                         copy.span.dead_bytes.value_or(0) + copy.span.bytes));
+  access_.counters().shrinking_written_bytes += copy.segments->writer().written_bytes();
+  deadlines_.note_shrinking(copy.partition.id, copy.span, copy.begun_ms);
+  return position;
 }
 
 }  // namespace braid::storage

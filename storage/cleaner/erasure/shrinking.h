@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -17,7 +18,8 @@ namespace braid::storage {
 
 /// Erases deleted batches from segments that have reached their deadline (SegmentDeadlines). It copies the rest of such
 /// a segment into new relocated ones, which one catalog entry puts in its place, so a crash leaves the old or the new.
-/// No file is changed in place. An error is reported and confined to its partition; only shutdown is returned.
+/// No file is changed in place. The partitions that a step completes are committed together. An error is reported and
+/// confined to its partition, unless it concerns that commit.
 class ShrinkingJob final : public CleanerJob {
  public:
   /// The arguments must outlive this object.
@@ -44,19 +46,19 @@ class ShrinkingJob final : public CleanerJob {
   struct Copy : Task {
     std::int64_t begun_ms = 0;
     Offset position;
+    std::shared_ptr<SegmentReplacement> segments;
   };
 
   Result<void> begin(Task& task, std::int64_t now_ms);
-  Result<Work> copy_batches();
+  Result<Work> copy_batches(SegmentCommits& commits);
   /// On the lane.
-  Result<LogPosition> commit();
+  Result<LogPosition> record(const Copy& copy);
 
   StoreAccess& access_;
   const CompactionJob& compaction_;
   SegmentDeadlines deadlines_;
   std::deque<Task> waiting_;  // earliest deadline first
   std::optional<Copy> copy_;
-  std::optional<SegmentReplacement> segments_;  // of copy_
   std::map<std::string, std::int64_t> overdue_bytes_;
   std::int64_t next_warning_ms_ = 0;
 };

@@ -1,6 +1,7 @@
 #include "storage/cleaner/job/segment_replacement.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "protocol/base/check.h"
 
@@ -14,10 +15,11 @@ SegmentReplacement::SegmentReplacement(StoreAccess& access, const SurveyedPartit
   access.begin_replacement(target_.key);
 }
 
-Result<void> SegmentReplacement::finish() {
+Result<void> SegmentReplacement::finish(SegmentCommits& commits, std::function<Result<LogPosition>()> record,
+                                        std::function<void()> on_durable) {
   TRY(written_, writer_.finish());
-  if (!written_.empty()) TRY_DO(access_.store().relocated_files().sync(relocated_paths(target_.key, written_)));
-  return watch_.verify();
+  commits.add(target_.key, written_, {watch_, std::move(record), std::move(on_durable)});
+  return protocol::ok();
 }
 
 void SegmentReplacement::apply(RelocationEntry& entry, Offset begin, Offset end) const {

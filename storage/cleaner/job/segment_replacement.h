@@ -1,7 +1,9 @@
 #pragma once
 
+#include <functional>
 #include <vector>
 
+#include "storage/cleaner/job/segment_commits.h"
 #include "storage/cleaner/job/store_access.h"
 #include "storage/env/sync_watch.h"
 #include "storage/relocation/relocated_writer.h"
@@ -19,8 +21,10 @@ class SegmentReplacement {
   SegmentReplacement& operator=(const SegmentReplacement&) = delete;
 
   RelocatedWriter& writer() { return writer_; }
-  /// Makes the segments durable. Fails if any sync of the directory has failed since they were begun.
-  Result<void> finish();
+  /// Closes the segments and adds them to `commits`. The functions are those of SegmentCommits::Change, and must keep
+  /// this object alive.
+  Result<void> finish(SegmentCommits& commits, std::function<Result<LogPosition>()> record,
+                      std::function<void()> on_durable = {});
   /// After finish(): puts the segments in the place of [begin, end), which splits no live part of a relocated segment.
   void apply(RelocationEntry& entry, Offset begin, Offset end) const;
 

@@ -52,18 +52,16 @@ Result<void> StoreAccess::update_shared_files(std::vector<SharedFile>& files) {
   Result<void> outcome = protocol::ok();
   for (const SharedFile& file : current) {
     const auto before = std::ranges::lower_bound(known, file.position, {}, &SharedFile::position);
-    const bool is_known = before != known.end() && before->position == file.position && !before->active;
+    const bool is_known = before != known.end() && before->position == file.position && !before->active &&
+                          !punched_.contains(file.position);
     const Result<SharedFile> loaded = file.active ? file : is_known ? *before : layout.load(file);
     if (loaded.has_value()) {
       files.emplace_back(*loaded).living = file.living;
-      if (file.active && partition_count_ > kManyPartitions) {  // only retention by whole spans needs its age
-        const Result<SharedFile> dated = layout.load(file);
-        if (dated.has_value()) files.back().created_ms = dated->created_ms;
-      }
     } else if (!is_missing(loaded.error())) {  // a missing one has just been freed
       outcome = loaded.error();
     }
   }
+  punched_.clear();
   return outcome;
 }
 
@@ -74,12 +72,12 @@ Result<Survey> StoreAccess::survey(std::span<const SharedFile> files, std::span<
   // The sizes of duplicates need not be exact, and their number is not limited by that of the live spans.
   const ListedFiles newest = choose_listed_files(files, ids.size(), {}, surveyed_spans_max_);
   Survey all;
-  all.reserve(std::min(ids.size(), partition_count_ + kManyPartitions));
+  all.reserve(std::min(ids.size(), partition_count_ + kSurveyedPerAllocation));
   bool follows_unwritten = false;
   const auto add = [&](std::size_t index) {
     if (!store_.layout().contains(ids[index])) return;
     const PartitionView view = store_.view(ids[index]);
-    const bool is_unwritten = ids.size() > kManyPartitions && view.end.value == 0;
+    const bool is_unwritten = view.end.value == 0;
     if (std::exchange(follows_unwritten, is_unwritten) && is_unwritten && all.back().entry.key.topic == view.topic) {
       ++all.back().represented;
       return;
@@ -106,12 +104,15 @@ Result<Survey> StoreAccess::survey(std::span<const SharedFile> files, std::span<
     counters_.surveyed_spans += std::ssize(partition.spans) + std::ssize(partition.duplicates);
   };
   // The survey grows between the lane's jobs, because moving it takes long.
-  for (std::size_t begin = 0; begin < ids.size(); begin += kManyPartitions) {
-    const std::size_t count = std::min(ids.size() - begin, kManyPartitions);
+  for (std::size_t begin = 0; begin < ids.size(); begin += kSurveyedPerAllocation) {
+    const std::size_t count = std::min(ids.size() - begin, kSurveyedPerAllocation);
     if (all.capacity() < all.size() + count) all.reserve(std::min(ids.size(), 2 * (all.size() + count)));
     TRY_DO(visit_each(count, [&](std::size_t index) { add(begin + index); }));
   }
   partition_count_ = all.size();
+  growing_count_ = static_cast<std::size_t>(std::ranges::count_if(all, [](const SurveyedPartition& partition) {
+    return partition.entry.segments.empty() && partition.live_bytes() > kGrowingPartitionBytesMin;
+  }));
   return all;
 }
 
@@ -257,11 +258,6 @@ Result<void> StoreAccess::sync() {
   return protocol::ok();
 }
 
-Result<void> StoreAccess::prepare_segments() {
-  TRY_DO(change_each(1, [this](std::size_t) { return store_.catalog().create(); }));
-  return sync();
-}
-
 DiskPressure StoreAccess::disk_pressure() {
   const auto space = store_.relocated_files().file_system().space();
   if (space.has_error() || space->total_bytes == 0) return {};  // some file systems do not say
@@ -273,7 +269,8 @@ DiskPressure StoreAccess::disk_pressure() {
           .total_bytes = bounded(space->total_bytes),
           .total_inodes = space->total_inodes,
           .available_inodes = space->available_inodes,
-          .lacks_inodes = is_short_of_inodes(*space, partition_count_)};
+          .lacks_inodes = is_short_of_inodes(*space, growing_count_),
+          .has_inexact_blocks = space->has_inexact_blocks};
 }
 
 void StoreAccess::configure(const CleanerSettings& settings) {

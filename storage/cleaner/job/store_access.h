@@ -30,6 +30,7 @@ struct CleanerCounters {
   std::int64_t compactions = 0;
   std::int64_t compaction_written_bytes = 0;
   std::int64_t shrinking_written_bytes = 0;
+  std::int64_t punched_files = 0;  // the CommitLog files that have been searched for holes
   std::int64_t errors = 0;
   std::int64_t surveyed_spans = 0;  // the cost of the rounds
 };
@@ -56,6 +57,8 @@ class StoreAccess {
 
   /// Brings a list of the CommitLog files up to date. A file that cannot be measured is left out, with an error.
   Result<void> update_shared_files(std::vector<SharedFile>& files);
+  /// The next update measures this file again.
+  void note_punched(LogPosition file) { punched_.insert(file); }
   /// All partitions, including the catalog. Until the next survey, spans are merged as choose_listed_files() decides
   /// for these files. Without files, none are merged.
   Result<Survey> survey(std::span<const SharedFile> files = {}, std::span<const LogPosition> wanted = {});
@@ -97,8 +100,6 @@ class StoreAccess {
   Result<void> change_each(std::size_t count, const std::function<Result<LogPosition>(std::size_t)>& change);
   /// Waits until all changes, and all records that readers can see, are durable.
   Result<void> sync();
-  /// Must precede the writing of segments. Also ensures that no crash can take back the surveyed records.
-  Result<void> prepare_segments();
 
   /// Measures the disk. The reserve is not filled in.
   DiskPressure disk_pressure();
@@ -149,11 +150,13 @@ class StoreAccess {
   BlockedCompactions blocked_compactions_{clock_};
   std::set<PartitionKey> unswept_;
   std::set<PartitionKey> replacing_;
+  std::set<LogPosition> punched_;
   SegmentBudget segment_budget_;
   ListedFiles listed_;
   std::int64_t surveyed_spans_max_ = 0;
   std::optional<FilePosition> damage_;  // of the last failed read
   std::size_t partition_count_ = 0;     // in the last survey
+  std::size_t growing_count_ = 0;       // of those, the ones that are large enough to need new files soon
   std::int64_t range_bytes_ = 0;
   std::int64_t step_bytes_ = 0;
   protocol::Instant step_end_ = {};

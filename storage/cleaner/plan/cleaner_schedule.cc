@@ -18,10 +18,10 @@ bool is_recovering(const CleanerSchedule::Observation& seen, const Plan& plan) {
 /// Whether the partition begins with a segment that has expired as a whole, and must leave the disk now.
 bool has_due_segment(const SurveyedPartition& partition, std::int64_t now_ms) {
   const CleaningPolicy& policy = partition.policy;
-  if (policy.retention_ms < 0 || partition.spans.empty() || partition.spans.front().first_timestamp < 0) return false;
+  if (policy.retention.ms < 0 || partition.spans.empty() || partition.spans.front().first_timestamp < 0) return false;
   const Span& first = partition.spans.front();
-  return partition.due_ms(first.timestamp_max, policy.retention_ms) < now_ms &&
-         later_by(partition.due_ms(first.first_timestamp, policy.retention_ms), policy.segment_ms) <= now_ms;
+  return partition.due_ms(first.timestamp_max, policy.retention.ms) < now_ms &&
+         later_by(partition.due_ms(first.first_timestamp, policy.retention.ms), policy.segment_ms) <= now_ms;
 }
 
 }  // namespace
@@ -45,23 +45,35 @@ std::int64_t CleanerSchedule::until_retention_ms(const Observation& seen, const 
 }
 
 std::int64_t CleanerSchedule::until_compaction_ms(const Observation& seen, const Plan& plan) const {
-  const std::int64_t backoffs = std::max<std::int64_t>(plan.memory.partition_count / kPartitionsPerBackoff, 1);
+  const std::int64_t idle_partitions = plan.memory.has_timed_compactions ? 0 : plan.memory.partition_count;
+  const std::int64_t backoffs = std::max<std::int64_t>(idle_partitions / kPartitionsPerBackoff, 1);
   const std::int64_t pause_ms = std::min(settings_.backoff_ms, INT64_MAX / backoffs) * backoffs;
   return wait_until(later_by(compaction_at_ms_, pause_ms), seen.uptime_ms);
+}
+
+// Beside many quiet partitions, is_scatter_due() asks for more bytes than a burst may bring.
+std::int64_t CleanerSchedule::until_scatter_ms(const Observation& seen, const Plan& plan) const {
+  const Traffic& traffic = seen.traffic;
+  if (traffic.is_relocating || traffic.tail_bytes == 0 ||
+      traffic.appended.small - round_small_bytes_ < traffic.tail_bytes / 2)
+    return INT64_MAX;
+  return wait_until(round_at_ms_ + plan.memory.partition_count / kSurveyedPartitionsPerMs, seen.uptime_ms);
 }
 
 std::int64_t CleanerSchedule::idle_ms(const Observation& seen, const Plan& plan) const {
   if (is_requested_ || plan.rolls || seen.deletions != deletions_ || is_recovering(seen, plan) ||
       is_urgent(seen.traffic, plan))
     return 0;
-  return std::min(
-      {until_retention_ms(seen, plan), until_compaction_ms(seen, plan), wait_until(plan.next_plan_ms, seen.now_ms)});
+  return std::min({until_retention_ms(seen, plan), until_compaction_ms(seen, plan), until_scatter_ms(seen, plan),
+                   wait_until(plan.next_plan_ms, seen.now_ms)});
 }
 
 std::optional<CleanerSchedule::Checks> CleanerSchedule::begin_round(const Observation& seen, const Plan& plan) {
   if (idle_ms(seen, plan) > 0) return std::nullopt;
   is_requested_ = false;
   deletions_ = seen.deletions;
+  round_at_ms_ = seen.uptime_ms;
+  round_small_bytes_ = seen.traffic.appended.small;
   latest_.disk_full = seen.has_refused || (latest_.disk_full && !latest_.compaction);
   latest_.compaction = until_compaction_ms(seen, plan) == 0;
   latest_.retention = until_retention_ms(seen, plan) == 0;

@@ -51,11 +51,14 @@ class CleanerSchedule {
  private:
   std::int64_t until_retention_ms(const Observation& seen, const Plan& plan) const;
   std::int64_t until_compaction_ms(const Observation& seen, const Plan& plan) const;
+  std::int64_t until_scatter_ms(const Observation& seen, const Plan& plan) const;
 
   CleanerSettings settings_;
   std::optional<std::int64_t> retention_at_ms_;      // uptime of the latest check
   std::int64_t compaction_at_ms_ = 0;                // the same
   std::int64_t urgent_retention_bytes_ = INT64_MAX;  // retention is checked early once this much has been appended
+  std::int64_t round_at_ms_ = 0;                     // uptime of the latest round
+  std::int64_t round_small_bytes_ = 0;               // AppendedBytes::small at that time
   std::uint64_t deletions_ = 0;
   Checks latest_;
   bool is_requested_ = true;

@@ -47,12 +47,23 @@ TEST_F(CleanerScheduleTest, RunsEachCheckAtItsIntervalOfUptime) {
   EXPECT_EQ(tick(330), "round retention");
 }
 
-TEST_F(CleanerScheduleTest, RoutineRoundsAreFurtherApartWithManyPartitions) {
+TEST_F(CleanerScheduleTest, RoutineRoundsAreFurtherApartWithManyPartitionsUnlessOneIsCompacted) {
   schedule.configure({.initial_delay_ms = INT64_MAX, .retention_interval_ms = INT64_MAX, .backoff_ms = 15'000});
   plan.memory.partition_count = 100'000;
   tick(0);
   EXPECT_EQ(tick(89), "none");
   EXPECT_EQ(tick(90), "round compaction");
+  plan.memory.has_timed_compactions = true;
+  EXPECT_EQ(tick(105), "round compaction");
+}
+
+TEST_F(CleanerScheduleTest, PlansOnceForABurstOfScatteredRecordsBesideManyPartitions) {
+  plan.memory.partition_count = 40'000;
+  tick(30);
+  seen.traffic = {.appended = {40 * kMiB, 40 * kMiB}, .tail_bytes = 64 * kMiB};
+  EXPECT_EQ(tick(39), "none");
+  EXPECT_EQ(tick(40), "round");
+  EXPECT_EQ(tick(60), "none");
 }
 
 TEST_F(CleanerScheduleTest, AppliesNewIntervalsAtOnce) {
@@ -114,7 +125,7 @@ TEST_F(CleanerScheduleTest, PlansForScatteredRecordsOnceTheRunningMovesHaveEnded
 }
 
 TEST_F(CleanerScheduleTest, EveryCheckIsAStepWhileRecordsAreRefusedAndForLocalLimits) {
-  SurveyedPartition partition{.policy = {.retention_ms = 1600}};
+  SurveyedPartition partition{.policy = {.retention = {.ms = 1600}}};
   EXPECT_EQ(step_at_check(partition, seen, plan).ms, 100);
   EXPECT_EQ(step_at_check(partition, {.has_refused = true}, plan).ms, 0);
   plan.memory.refused_at_ms = 0;

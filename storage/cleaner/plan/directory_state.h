@@ -1,7 +1,9 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -17,9 +19,26 @@ namespace braid::storage {
 
 /// A CommitLog file with what it holds. While it is merged, the survey does not say which partitions these are.
 struct FileUse : FileSums {
+  /// The last attempt to punch holes.
+  struct Punched {
+    std::int64_t live_bytes = 0;
+    std::int64_t at_ms = 0;
+    bool is_held = false;      // responses or sockets have kept it from freeing all that it could, and still do
+    bool has_revoked = false;  // it did not wait for unsent responses
+  };
+
   SharedFile file = {};
+  std::optional<Punched> punched = {};
 
   std::int64_t live_bytes() const { return user_bytes + internal_bytes; }
+  /// The disk space of deleted records, second copies and control entries.
+  std::int64_t dead_bytes() const { return std::max<std::int64_t>(file.disk_bytes() - live_bytes(), 0); }
+  /// Those of them that have died since the last attempt to punch holes.
+  std::int64_t unpunched_bytes() const {
+    return punched ? std::min(dead_bytes(), punched->live_bytes - live_bytes()) : dead_bytes();
+  }
+  /// Those of them that are second copies.
+  std::int64_t duplicate_disk_bytes() const { return std::min(duplicate_bytes, dead_bytes()); }
 };
 
 /// One for each of the files.
@@ -41,7 +60,7 @@ struct DirectoryState {
   DiskPressure disk = {};
   std::int64_t resuming_bytes = 0;  // the free space from which a full disk accepts records again
   bool has_refused = false;         // records, since the last plan
-  bool punches_holes = false;       // the file system can; only known on a disk that has refused records
+  bool punches_holes = false;       // the file system can
 
   MoveKind running = MoveKind::kNone;        // what is left of an earlier plan
   std::span<const PartitionId> failed = {};  // could not be moved since the last plan

@@ -1,10 +1,14 @@
 // The moves and rolls that get a CommitLog file off the disk by its deadline.
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <utility>
+#include <vector>
 
 #include "storage/cleaner/limits.h"
 #include "storage/cleaner/plan/planner_rules.h"
+#include "storage/cleaner/plan/prices.h"
+#include "storage/env/io_admission.h"
 
 namespace braid::storage {
 namespace {
@@ -17,22 +21,18 @@ class DueFiles {
         pause_ms_(std::clamp(state.retention_interval_ms / 2, kErasurePauseMsMin, kErasurePauseMsMax)) {}
 
   Boundaries choose() && {
-    std::int64_t older_bytes = 0;
-    for (const FileUse& use : state_.files) {
-      older_bytes += use.user_bytes;
-      const auto deadline = state_.deadlines.find(use.file.position);
-      if (deadline != state_.deadlines.end() && is_due(deadline->second, older_bytes)) empty(use, deadline->second);
-    }
+    empty_due_files();
     for (const SpareFile& spare : state_.spares) {
       const auto deadline = state_.deadlines.find(spare.position);
-      if (deadline == state_.deadlines.end() || !is_due(deadline->second, 0)) continue;
+      if (deadline == state_.deadlines.end() || !is_due(deadline->second, deadline->second - kErasureMarginMs))
+        continue;
       plan_.discards_spares = true;
       // Traffic would keep renewing a pause before it reaches that file. Each reuse causes at most one such roll.
       if (spare.is_in_log) roll_at(state_.now_ms);
     }
     roll_at(find_roll_ms());
     plan_.memory.erasure_verdicts = std::move(verdicts_);
-    return fit_to_disk();
+    return fit_to_disk(state_, std::move(wanted_), spare_bytes(state_));  // it may be late, but must not fill the disk
   }
 
  private:
@@ -46,12 +46,42 @@ class DueFiles {
   }
 
   /// The work begins as late as it safely can, because records that are deleted meanwhile need no copy. A partition
-  /// moves from its start, so at worst all live bytes up to the file move.
-  bool is_due(std::int64_t deadline_ms, std::int64_t bytes) {
+  /// moves from its start, so at worst all live bytes up to the file move. Once some partitions have to move, that
+  /// also serves the files that would be due before moving them again would have paid.
+  void empty_due_files() {
+    const std::int64_t partitions_max = std::ranges::count_if(state_.survey, &SurveyedPartition::is_in_shared_files);
+    std::int64_t bytes = 0;
+    std::int64_t spans = 0;
+    std::vector<std::pair<const FileUse*, std::int64_t>> due_soon;
+    for (const FileUse& use : state_.files) {
+      bytes += use.user_bytes;
+      const auto deadline = state_.deadlines.find(use.file.position);
+      if (deadline == state_.deadlines.end()) continue;
+      spans += use.file.living.spans;
+      const std::int64_t partitions_ms = partition_work_ms(std::min(spans, partitions_max));
+      const std::int64_t begin_ms = deadline->second - kErasureMarginMs - copy_work_ms(bytes) - partitions_ms;
+      const bool is_due_now = is_due(deadline->second, begin_ms);
+      if (is_due_now) empty(use, deadline->second);
+      if (is_due_now ? use.file.active : state_.now_ms >= begin_ms - 2 * partitions_ms)
+        due_soon.emplace_back(&use, deadline->second);
+    }
+    if (wanted_.empty()) return;
+    for (const auto& [use, deadline_ms] : due_soon) move_lasting(*use, deadline_ms);
+  }
+
+  std::int64_t copy_work_ms(std::int64_t bytes) const {
     const double throttle = state_.bytes_per_second_max / 4;  // read and written, and half of it for compaction
     const double rate = throttle > 0 ? std::clamp(throttle, 1.0, kErasedBytesPerSecond) : kErasedBytesPerSecond;
-    const auto work_ms = static_cast<std::int64_t>(1000 * static_cast<double>(bytes) / rate);
-    const std::int64_t begin_ms = deadline_ms - kErasureMarginMs - work_ms;
+    return static_cast<std::int64_t>(1000 * static_cast<double>(bytes) / rate);
+  }
+
+  /// An operation takes as long as copying half of its bytes, which are read and written. The throttle ignores it.
+  static std::int64_t partition_work_ms(std::int64_t partitions) {
+    const std::int64_t bytes = partitions * kOperationsPerMovedPartition * (kIoOperationBytes / 2);
+    return static_cast<std::int64_t>(1000 * static_cast<double>(bytes) / kErasedBytesPerSecond);
+  }
+
+  bool is_due(std::int64_t deadline_ms, std::int64_t begin_ms) {
     // Freeing takes several plans. What is stuck long after its deadline waits for the ordinary ones.
     if (state_.now_ms < begin_ms) plan_again_at(begin_ms);
     if (state_.now_ms >= std::max(begin_ms, deadline_ms - kErasureFollowUpMs) &&
@@ -65,6 +95,10 @@ class DueFiles {
     if (use.file.active) return roll_at(state_.active_since_ms + pause_ms_);
     if (use.live_bytes() == 0) plan_.discards_spares = true;
     if (use.internal_bytes > 0) rewrite_internal_topics();
+    move_lasting(use, deadline_ms);
+  }
+
+  void move_lasting(const FileUse& use, std::int64_t deadline_ms) {
     if (use.user_bytes == 0 || wanted_bytes_ > kRelocatedBytesPerRound) return;
 
     // What expires in time is left to a retention check at the deadline.
@@ -75,26 +109,27 @@ class DueFiles {
       return;
     }
     if (!request_file(use, plan_)) return;
-    const Boundaries pins = find_lasting(use.file.position, may_wait ? deadline_ms : 0);
+    const Boundaries pins = find_lasting(use, may_wait ? deadline_ms : 0);
     if (pins.empty()) {
       verdicts_[use.file.position] =
           make_verdict(PlannerMemory::Verdict::Reason::kExpires, use, plan_.level, state_.now_ms);
     }
-    wanted_bytes_ += bytes_to_move(state_.survey, pins, wanted_, kRelocatedBytesPerRound);
+    wanted_bytes_ += cost_of(state_.survey, pins, wanted_, kRelocatedBytesPerRound).bytes;
     raise_boundaries(wanted_, pins);
   }
 
   /// The spans in the file that retention will not have deleted by `time_ms`. For the others, it asks for a step
   /// then. That step may be early by half, so other topics' deadlines cannot make a log start move all the time.
-  Boundaries find_lasting(LogPosition file, std::int64_t time_ms) {
-    return find_pins(state_.survey, file, plan_, [&](const SurveyedPartition& partition, const Span& span) {
+  Boundaries find_lasting(const FileUse& use, std::int64_t time_ms) {
+    const auto is_left = [&](const SurveyedPartition& partition, const Span& span, const FileUse& /*in*/) {
       const std::int64_t step_ms = partition.step().ms / (partition.applies_retention ? 2 : 1);
       if (later_by(expiry_ms(partition, span, state_.now_ms), step_ms) >= time_ms) return false;
       plan_.next_retention_ms = std::min(plan_.next_retention_ms, time_ms);
       std::int64_t& awaited_ms = plan_.awaited_steps_ms.try_emplace(partition.id, time_ms).first->second;
       awaited_ms = std::min(awaited_ms, time_ms);
       return true;
-    });
+    };
+    return find_pins(state_.survey, std::array{&use}, plan_, is_left);
   }
 
   /// A new file alone does not end the pause: large internal topics fill files themselves, which are then due too.
@@ -124,23 +159,12 @@ class DueFiles {
     for (const SurveyedPartition& partition : state_.survey) {
       const CleaningPolicy& policy = partition.configured;
       const std::int64_t span_ms =
-          std::max({shared_file_span_ms(policy), pause_ms_, policy.retention_ms / kFilesRolledByTimeMax});
-      if (policy.retention_ms < 0 || policy.segment_ms == INT64_MAX || span_ms >= policy.segment_ms) continue;
+          std::max({shared_file_span_ms(policy), pause_ms_, policy.retention.ms / kFilesRolledByTimeMax});
+      if (policy.retention.ms < 0 || policy.segment_ms == INT64_MAX || span_ms >= policy.segment_ms) continue;
       if (has_only_deleted_records || ends_in_active_file(partition.spans) || ends_in_active_file(partition.duplicates))
         age_ms = std::min(age_ms, span_ms);
     }
     return later_by(state_.active_since_ms, age_ms);
-  }
-
-  /// Erasure may be late, but it must not fill the disk.
-  Boundaries fit_to_disk() {
-    const std::int64_t room_bytes = std::max<std::int64_t>(state_.disk.available_bytes - state_.resuming_bytes, 0) / 2;
-    for (std::int64_t bytes = std::min(room_bytes, kRelocatedBytesPerRound); bytes > 0 && !wanted_.empty();
-         bytes /= 2) {
-      wanted_ = limit_to_oldest_files(state_, std::move(wanted_), bytes);
-      if (space_for(bytes_to_move(state_.survey, wanted_, {}), wanted_) <= room_bytes) return std::move(wanted_);
-    }
-    return {};
   }
 
   const DirectoryState& state_;

@@ -9,6 +9,7 @@
 #include "protocol/base/check.h"
 #include "storage/cleaner/limits.h"
 #include "storage/cleaner/plan/planner_rules.h"
+#include "storage/cleaner/plan/prices.h"
 
 namespace braid::storage {
 namespace {
@@ -25,11 +26,11 @@ bool is_nearly_full(const DirectoryState& state) {
   return state.disk.eager || state.disk.available_bytes < state.resuming_bytes;
 }
 
-/// Whether optional copies of this size would leave too little free space, or too few inodes.
-bool is_below_floor(const DiskPressure& disk, std::int64_t needed_bytes) {
+/// Whether optional copies with this cost would leave too little free space, or too few inodes.
+bool is_below_floor(const DiskPressure& disk, const MoveCost& cost) {
   const std::int64_t floor_bytes =
       std::min(disk.total_bytes / 100 * std::int64_t{100 - kEagerDiskPercent}, kSpaceFloorBytesMax);
-  return disk.lacks_inodes || disk.available_bytes - needed_bytes < floor_bytes;
+  return disk.lacks_inodes || !cost.fits(disk.available_bytes - floor_bytes, disk);
 }
 
 void check_state(const DirectoryState& state) {
@@ -46,6 +47,9 @@ void check_plan(const DirectoryState& state, const Plan& plan) {
     protocol::check(boundary > partition.entry.boundary, "a move raises the boundary, so no record moves twice");
     protocol::check(!partition.spans.empty() && boundary <= partition.spans.back().end, "only stored records move");
   }
+  for (const LogPosition file : plan.punched_files)
+    protocol::check(state.punches_holes && (file < state.files.back().file.position || !state.files.back().file.active),
+                    "only sealed files get holes");
   protocol::check(plan.replaces_moves || plan.boundaries.empty(), "running moves are not extended");
   protocol::check(plan.moved_bytes_max == INT64_MAX || plan.level == DiskLevel::kFull,
                   "only a full disk splits a file");
@@ -73,9 +77,9 @@ void drop_failing(const DirectoryState& state, const PlannerMemory& memory, Boun
 void forget_outdated_verdicts(const DirectoryState& state, Plan& plan) {
   std::uint64_t premises = 2 * static_cast<std::uint64_t>(plan.level) + (state.disk.eager ? 1 : 0);
   for (const SurveyedPartition& partition : state.survey) {
-    if (partition.policy.retention_ms < 0 && partition.policy.retention_bytes < 0) continue;
+    if (!partition.policy.retention.deletes()) continue;
     for (const std::int64_t limit :
-         {partition.policy.retention_ms, partition.policy.retention_bytes, partition.step().ms})
+         {partition.policy.retention.ms, partition.policy.retention.bytes, partition.step().ms})
       premises = premises * 0x9E3779B97F4A7C15U + static_cast<std::uint64_t>(limit);
   }
   if (std::exchange(plan.memory.verdict_premises, premises) == premises) return;
@@ -92,9 +96,9 @@ void follow_refusals(const DirectoryState& state, bool frees_space, Plan& plan) 
 }
 
 /// Decides between the running moves and new ones, and adds the optional ones if nothing stands against them.
-void choose_moves(const DirectoryState& state, Boundaries for_space, Boundaries for_erasure, Plan& plan) {
+void choose_moves(const DirectoryState& state, Boundaries for_space, Boundaries for_erasure, Boundaries scattered,
+                  Plan& plan) {
   PlannerMemory& memory = plan.memory;
-  Boundaries scattered = find_scattered(state, memory);
   for (const auto& [index, boundary] : scattered) plan.backlog_bytes += state.survey[index].unmoved_bytes(boundary);
 
   // A refusal counts even while the disk shows free space, as it does with a quota.
@@ -105,21 +109,27 @@ void choose_moves(const DirectoryState& state, Boundaries for_space, Boundaries 
   // A move creates more files than it frees, so without inodes only a lack of space is reason enough.
   if (state.disk.lacks_inodes) for_erasure.clear();
   if (state.disk.lacks_inodes && !is_nearly_full(state)) for_space.clear();
+  // On an ample disk, a deadline is more urgent than space, whose moves can take minutes with many partitions.
+  const bool erases_first = !for_erasure.empty() && !is_nearly_full(state);
+  if (erases_first) for_space.clear();
   const bool allows_optional = !is_recovering && !(state.disk.eager && !for_space.empty()) && for_erasure.empty() &&
-                               !is_below_floor(state.disk, 0);
-  // A file is freed only when all its moves are done, so a plan is completed before it is replaced.
-  plan.replaces_moves = state.running == MoveKind::kNone || (state.running == MoveKind::kOptional && !allows_optional);
+                               !is_below_floor(state.disk, {});
+  // A file is freed only when all its moves are done, so a plan is completed unless a more urgent one replaces it.
+  plan.replaces_moves = state.running == MoveKind::kNone ||
+                        (state.running == MoveKind::kOptional ? !allows_optional : erases_first && !memory.is_erasing);
+  if (!plan.replaces_moves && state.running == MoveKind::kRequired && !is_recovering) plan.punched_files.clear();
   plan.needs_reserve = plan.needs_reserve && plan.replaces_moves && !for_space.empty();
   plan.kind = state.running;
   if (!plan.replaces_moves) return;
 
+  memory.is_erasing = !for_erasure.empty();
   plan.boundaries = std::move(for_space);
   raise_boundaries(plan.boundaries, for_erasure);
   plan.kind = plan.boundaries.empty() ? MoveKind::kNone : MoveKind::kRequired;
-  Boundaries all = plan_for_scattered(state, std::move(scattered), plan);
+  Boundaries all = plan_for_scattered(state, std::move(scattered), memory);
   if (all.empty() || !allows_optional || plan.needs_reserve) return;
   raise_boundaries(all, plan.boundaries);
-  if (is_below_floor(state.disk, space_for(bytes_to_move(state.survey, all, {}), all))) return;
+  if (is_below_floor(state.disk, cost_of(state.survey, all))) return;
   plan.boundaries = std::move(all);
   plan.kind = MoveKind::kOptional;
 }
@@ -134,15 +144,20 @@ Plan plan_cleaning(const DirectoryState& state, PlannerMemory memory) {
   if (plan.memory.refused_at_ms && is_nearly_full(state)) plan.level = DiskLevel::kFull;
   note_failures(state, plan.memory);
   forget_outdated_verdicts(state, plan);
+  plan.memory.partition_count = std::ssize(state.survey);
+  plan.memory.has_timed_compactions = std::ranges::any_of(state.survey, [](const SurveyedPartition& partition) {
+    return partition.policy.compacts || partition.policy.relocate_after_ms >= 0;
+  });
 
-  Boundaries for_space = plan_for_space(state, plan);
+  Boundaries scattered = find_scattered(state, plan.memory);
+  Boundaries for_space = plan_for_space(state, scattered, plan);
   const std::ptrdiff_t wanted_for_space = std::ssize(plan.wanted_files);
   Boundaries for_erasure = plan_for_erasure(state, plan);
   // On an ample disk, a deadline is more urgent than space.
   if (plan.level == DiskLevel::kAmple)
     std::ranges::rotate(plan.wanted_files, std::next(plan.wanted_files.begin(), wanted_for_space));
-  follow_refusals(state, !for_space.empty(), plan);
-  choose_moves(state, std::move(for_space), std::move(for_erasure), plan);
+  follow_refusals(state, !for_space.empty() || !plan.punched_files.empty(), plan);
+  choose_moves(state, std::move(for_space), std::move(for_erasure), std::move(scattered), plan);
   if (is_nearly_full(state) && plan.kind != MoveKind::kOptional) plan.io_class = IoClass::kHigh;
   check_plan(state, plan);
   return plan;

@@ -45,7 +45,9 @@ struct PlannerMemory {
 
   AppendedBytes scattered_at;  // when scattered records were last considered
   std::int64_t partition_count = 0;
-  bool is_scatter_suspended = false;  // too many partitions are being written for those moves to pay
+  bool has_timed_compactions = false;  // a partition is compacted, or relocated by age
+  bool is_scatter_suspended = false;   // most new scattered records stay in the CommitLog
+  bool is_erasing = false;             // the latest moves include those for erasure
   std::map<PartitionId, Failures> failures;
 
   LogPosition rewritten_into;  // the file that was active when the internal topics were last rewritten for erasure
@@ -74,7 +76,8 @@ struct Plan {
   bool needs_reserve = false;
   std::int64_t moved_bytes_max = INT64_MAX;  // the new moves end after so much; see PlannerMemory::split_file
 
-  bool rolls = false;  // the active file
+  std::vector<LogPosition> punched_files = {};  // get holes; oldest first
+  bool rolls = false;                           // the active file
   bool rewrites_internal_topics = false;
   bool discards_spares = false;
 
@@ -94,7 +97,8 @@ struct Plan {
 };
 
 /// A pure function. Records move for three reasons, in this order of urgency: to free space, to erase what is no longer
-/// served, and because they are scattered. docs/operations/retention.md describes the rules.
+/// served, and because they are scattered. Holes free space instead where that is cheaper. docs/operations/retention.md
+/// describes the rules.
 Plan plan_cleaning(const DirectoryState& state, PlannerMemory memory);
 
 /// Whether enough small batches have been appended for another plan, before they leave the tail.

@@ -5,18 +5,15 @@
 #include <iterator>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <span>
+#include <utility>
 
 #include "storage/cleaner/limits.h"
+#include "storage/cleaner/plan/prices.h"
 
 namespace braid::storage {
 namespace {
-
-/// The partition's spans that hold offsets of [from, end).
-std::span<const Span> spans_between(const SurveyedPartition& partition, Offset from, Offset end) {
-  const auto first = std::ranges::upper_bound(partition.spans, from, {}, &Span::end);
-  return {first, std::ranges::lower_bound(first, partition.spans.end(), std::max(from, end), {}, &Span::begin)};
-}
 
 /// The first file that is not needed for the wanted moves to make up `bytes`, among those up to `last`.
 std::optional<LogPosition> find_excluded_file(const Survey& survey, const Boundaries& wanted, std::int64_t bytes,
@@ -42,50 +39,52 @@ bool request_file(const FileUse& use, Plan& plan) {
   return !use.is_merged;
 }
 
-const Span* find_span_in(const SurveyedPartition& partition, LogPosition file) {
-  const auto span = std::ranges::lower_bound(partition.spans, std::optional(file), {}, &Span::log_file);
-  return span != partition.spans.end() && span->log_file == file ? &*span : nullptr;
+std::span<const Span> spans_between(const SurveyedPartition& partition, Offset from, Offset end) {
+  const auto first = std::ranges::upper_bound(partition.spans, from, {}, &Span::end);
+  return {first, std::ranges::lower_bound(first, partition.spans.end(), std::max(from, end), {}, &Span::begin)};
 }
 
-Boundaries find_pins(const Survey& survey, LogPosition file, Plan& plan,
-                     const std::function<bool(const SurveyedPartition&, const Span&)>& is_left) {
+Boundaries find_pins(const Survey& survey, std::span<const FileUse* const> files, Plan& plan,
+                     const std::function<bool(const SurveyedPartition&, const Span&, const FileUse&)>& is_left) {
+  const auto position_of = [](const FileUse* use) { return use->file.position; };
   ++plan.examined_files;
   Boundaries pins;
   for (std::size_t index = 0; index < survey.size(); ++index) {
-    const Span* const span = survey[index].internal ? nullptr : find_span_in(survey[index], file);
-    if (span != nullptr && !is_left(survey[index], *span)) pins[index] = span->end;
+    const SurveyedPartition& partition = survey[index];
+    if (partition.internal) continue;
+    const auto end =
+        std::ranges::upper_bound(partition.spans, std::optional(position_of(files.back())), {}, &Span::log_file);
+    for (const Span& span : std::views::reverse(std::span(partition.spans.begin(), end))) {
+      if (!span.log_file) break;
+      const auto later = std::ranges::upper_bound(files, std::max(span.last_log_file, *span.log_file), {}, position_of);
+      if (later == files.begin()) break;
+      const FileUse& use = **std::prev(later);
+      if (use.file.position < span.log_file || is_left(partition, span, use)) continue;
+      pins.emplace_hint(pins.end(), index, span.end);
+      break;
+    }
   }
   return pins;
 }
 
+bool exceeds_share(const DirectoryState& state, std::int64_t bytes, std::int64_t live_bytes_per_byte) {
+  std::int64_t largest_bytes = 0;
+  for (const FileUse& use : state.files) largest_bytes = std::max(largest_bytes, use.file.bytes);
+  bytes -= 2 * largest_bytes;
+  for (auto partition = state.survey.begin(); partition != state.survey.end() && bytes > 0; ++partition)
+    bytes -= partition->live_bytes() / live_bytes_per_byte;
+  return bytes > 0;
+}
+
 std::int64_t expiry_ms(const SurveyedPartition& partition, const Span& span, std::int64_t now_ms) {
-  if (partition.policy.retention_ms < 0 || span.end > std::min(partition.stable_end, partition.retained_from))
+  if (partition.policy.retention.ms < 0 || span.end > std::min(partition.stable_end, partition.retained_from))
     return INT64_MAX;
   // A span cannot expire before those that precede it. One with later timestamps is noticed once it is the first.
   const std::int64_t age_from_ms =
       std::max(partition.age_from_ms(partition.spans.front(), now_ms), partition.age_from_ms(span, now_ms));
   return partition.due_ms(
       std::clamp<std::int64_t>(age_from_ms, 0, std::max<std::int64_t>(partition.stamp_ms(now_ms), 0)),
-      partition.policy.retention_ms);
-}
-
-std::int64_t bytes_to_move(const Survey& survey, const Boundaries& wanted, const Boundaries& planned,
-                           std::int64_t bytes_max) {
-  std::int64_t bytes = 0;
-  for (const auto& [index, boundary] : wanted) {
-    const auto earlier = planned.find(index);
-    const Offset from = earlier != planned.end() ? earlier->second : survey[index].entry.boundary;
-    if (boundary <= from) continue;
-    for (const Span& span : spans_between(survey[index], from, boundary)) {
-      bytes += part_of(span, from, boundary).bytes;
-      if (bytes > bytes_max) return bytes;
-    }
-  }
-  return bytes;
-}
-
-std::int64_t space_for(std::int64_t moved_bytes, const Boundaries& moved) {
-  return moved_bytes + std::ssize(moved) * kRelocationBytesPerPartition;
+      partition.policy.retention.ms);
 }
 
 void raise_boundaries(Boundaries& boundaries, const Boundaries& to) {
@@ -106,6 +105,18 @@ Boundaries limit_to_oldest_files(const DirectoryState& state, Boundaries wanted,
   }
   std::erase_if(wanted, [&](const auto& each) { return each.second <= state.survey[each.first].entry.boundary; });
   return wanted;
+}
+
+Boundaries fit_to_disk(const DirectoryState& state, Boundaries wanted, std::int64_t room_bytes) {
+  for (std::int64_t bytes = std::min(room_bytes, kRelocatedBytesPerRound); bytes > 0 && !wanted.empty(); bytes /= 2) {
+    wanted = limit_to_oldest_files(state, std::move(wanted), bytes);
+    if (cost_of(state.survey, wanted).fits(room_bytes, state.disk)) return wanted;
+  }
+  return {};
+}
+
+std::int64_t spare_bytes(const DirectoryState& state) {
+  return std::max<std::int64_t>(state.disk.available_bytes - state.resuming_bytes, 0) / 2;
 }
 
 const PlannerMemory::Verdict* find_verdict(const PlannerMemory::Verdicts& verdicts, const FileUse& use,

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <span>
 
 #include "storage/cleaner/plan/directory_state.h"
 #include "storage/cleaner/plan/planner.h"
@@ -10,33 +11,37 @@
 // through the files of a partition further than it would move them.
 namespace braid::storage {
 
-/// Both return their moves, and enter their other decisions and their verdicts into the plan.
-Boundaries plan_for_space(const DirectoryState& state, Plan& plan);
+/// Both return their moves, and enter their other decisions and their verdicts into the plan. The partitions in
+/// `scattered` are about to move in any case.
+Boundaries plan_for_space(const DirectoryState& state, const Boundaries& scattered, Plan& plan);
 Boundaries plan_for_erasure(const DirectoryState& state, Plan& plan);
 
 /// The partitions whose records in the CommitLog are scattered and worth a copy.
 Boundaries find_scattered(const DirectoryState& state, PlannerMemory& memory);
-/// Which of them move now, and the records that keep files with many second copies on the disk.
-Boundaries plan_for_scattered(const DirectoryState& state, Boundaries scattered, Plan& plan);
+/// Which of them move now.
+Boundaries plan_for_scattered(const DirectoryState& state, Boundaries scattered, PlannerMemory& memory);
+/// Whether the records up to the end of the span will be deleted within kExpiresShortlyMs.
+bool expires_shortly(const SurveyedPartition& partition, const Span& span, std::int64_t now_ms);
+/// Whether so many dead bytes in the CommitLog exceed one for each `live_bytes_per_byte` live ones, plus two files.
+bool exceeds_share(const DirectoryState& state, std::int64_t bytes, std::int64_t live_bytes_per_byte);
 
 /// Asks the next survey to list the file. Returns false if this one has not, so that it cannot be examined yet.
 bool request_file(const FileUse& use, Plan& plan);
-/// The partition's live records in this file, which must not be merged, or null.
-const Span* find_span_in(const SurveyedPartition& partition, LogPosition file);
-/// The moves that empty such a file, except for the spans that are left to retention.
-Boundaries find_pins(const Survey& survey, LogPosition file, Plan& plan,
-                     const std::function<bool(const SurveyedPartition&, const Span&)>& is_left);
+/// The partition's spans that hold offsets of [from, end).
+std::span<const Span> spans_between(const SurveyedPartition& partition, Offset from, Offset end);
+/// The moves that empty these files, which are oldest first, except for the spans that are left to retention. The
+/// newest must not be merged. A merged span moves whole if it may have records in one of the others.
+Boundaries find_pins(const Survey& survey, std::span<const FileUse* const> files, Plan& plan,
+                     const std::function<bool(const SurveyedPartition&, const Span&, const FileUse&)>& is_left);
 /// When the span will have expired by retention.ms, or INT64_MAX if that is not to be expected.
 std::int64_t expiry_ms(const SurveyedPartition& partition, const Span& span, std::int64_t now_ms);
-/// What `wanted` moves beyond `planned`. Only a prefix of a partition can move, so this includes its records in older
-/// files. The count ends once it has passed `bytes_max`.
-std::int64_t bytes_to_move(const Survey& survey, const Boundaries& wanted, const Boundaries& planned,
-                           std::int64_t bytes_max = INT64_MAX);
-/// The disk space that the moves take.
-std::int64_t space_for(std::int64_t moved_bytes, const Boundaries& moved);
 void raise_boundaries(Boundaries& boundaries, const Boundaries& to);
 /// Keeps the moves out of as many of the oldest files as make up `bytes`.
 Boundaries limit_to_oldest_files(const DirectoryState& state, Boundaries wanted, std::int64_t bytes);
+/// Keeps the moves out of as many of the oldest files as fit into `room_bytes`, which may be none.
+Boundaries fit_to_disk(const DirectoryState& state, Boundaries wanted, std::int64_t room_bytes);
+/// What moves that free little or no space may take: half of what the disk has to spare.
+std::int64_t spare_bytes(const DirectoryState& state);
 
 /// Null unless the file has a verdict that still holds.
 const PlannerMemory::Verdict* find_verdict(const PlannerMemory::Verdicts& verdicts, const FileUse& use,

@@ -20,7 +20,7 @@ constexpr std::int64_t kFileBytes = 256 * kMiB;
 TEST(Planner, LooksOnlyAtTheFilesThatHaveChanged) {
   std::int64_t now_ms = 1'700'000'000'000;
   SimulatedLog log(kFileBytes, now_ms);
-  log.partitions = {{1, {.retention_ms = kHourMs}, 64'000}, {2, {.retention_ms = 20 * kDayMs}, 64'000}};
+  log.partitions = {{1, {.retention = {.ms = kHourMs}}, 64'000}, {2, {.retention = {.ms = 20 * kDayMs}}, 64'000}};
   for (int file = 0; file < 500; ++file) {
     log.append(log.partitions[0], kFileBytes / 4 * 3, now_ms);
     log.append(log.partitions[1], kFileBytes / 8, now_ms);
@@ -40,7 +40,7 @@ TEST(Planner, LooksOnlyAtTheFilesThatHaveChanged) {
   EXPECT_EQ(examined_files(), 0);
   log.partitions[1].start = log.partitions[1].boundary = 1;
   EXPECT_EQ(examined_files(), 1);
-  log.partitions[1].policy.retention_ms = -1;
+  log.partitions[1].policy.retention.ms = -1;
   EXPECT_LT(examined_files(), 40) << "no more than one plan can move";
   EXPECT_FALSE(plan.boundaries.empty());
 }

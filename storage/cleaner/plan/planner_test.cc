@@ -80,8 +80,8 @@ class Simulation {
   std::int64_t any_of(std::initializer_list<std::int64_t> values) { return values.begin()[below(std::ssize(values))]; }
 
   void create_topic() {
-    const CleaningPolicy policy{.retention_ms = any_of({-1, kHourMs, kDayMs, 7 * kDayMs, 30 * kDayMs}),
-                                .retention_bytes = any_of({-1, -1, -1, 300 * kMiB}),
+    const CleaningPolicy policy{.retention = {.ms = any_of({-1, kHourMs, kDayMs, 7 * kDayMs, 30 * kDayMs}),
+                                              .bytes = any_of({-1, -1, -1, 300 * kMiB})},
                                 .relocates_scattered = below(4) != 0,
                                 .segment_ms = any_of({1, kHourMs, kDayMs, 7 * kDayMs, 7 * kDayMs, 90 * kDayMs})};
     log_.partitions.push_back({++topics_, workload_.uniform.value_or(policy),
@@ -154,8 +154,8 @@ class Simulation {
   }
 
   static std::int64_t expired_ms(const Partition& partition, std::int64_t offset) {
-    return partition.policy.retention_ms < 0 ? INT64_MAX
-                                             : partition.at(offset).timestamp + partition.policy.retention_ms;
+    return partition.policy.retention.ms < 0 ? INT64_MAX
+                                             : partition.at(offset).timestamp + partition.policy.retention.ms;
   }
 
   /// The deadline counts from the record's expiry, if that came first.
@@ -173,7 +173,7 @@ class Simulation {
 
   bool is_oldest_beyond_limit(const Partition& partition, RetentionStep step) const {
     if (partition.start == partition.end()) return false;
-    const std::int64_t limit = partition.policy.retention_bytes;
+    const std::int64_t limit = partition.policy.retention.bytes;
     return expired_ms(partition, partition.start) < now_ms_ - step.ms ||
            (limit >= 0 && partition.bytes_of(partition.start + 1, partition.end()) >= limit + step.bytes);
   }
@@ -191,12 +191,12 @@ class Simulation {
   void expect_no_needless_shrinking(const Partition& partition) {
     const CleaningPolicy& policy = partition.policy;
     const std::int64_t share = std::clamp<std::int64_t>(32'768 / workload_.partitions, 8, 256);
-    const bool exceeds_share = policy.retention_ms + kCheckMs >= share * std::max(policy.segment_ms, kCheckMs);
+    const bool exceeds_share = policy.retention.ms + kCheckMs >= share * std::max(policy.segment_ms, kCheckMs);
     const bool is_unpredictable =
-        had_records_deleted_.contains(partition.number) || (policy.retention_bytes >= 0 && workload_.steady_bytes == 0);
+        had_records_deleted_.contains(partition.number) || (policy.retention.bytes >= 0 && workload_.steady_bytes == 0);
     if (!exceeds_share && !is_unpredictable) {
       ASSERT_EQ(segments_.recopied_bytes[partition.number], 0)
-          << "retention.ms=" << policy.retention_ms << ", segment.ms=" << policy.segment_ms;
+          << "retention.ms=" << policy.retention.ms << ", segment.ms=" << policy.segment_ms;
     }
     segments_max = std::max<std::int64_t>(segments_max, std::ssize(segments_.of(partition)));
   }
@@ -325,7 +325,7 @@ TEST(PlannerSimulation, KeepsTheSpaceBoundWithOneRetentionAndCopiesOnlyScattered
   const std::uint64_t seed = test_seed();
   for (std::uint64_t run = 0; run < test_scale(6, 60) && !HasFailure(); ++run) {
     SCOPED_TRACE(run);
-    const CleaningPolicy policy{.retention_ms = std::array{kDayMs, 7 * kDayMs, 30 * kDayMs}[run % 3],
+    const CleaningPolicy policy{.retention = {.ms = std::array{kDayMs, 7 * kDayMs, 30 * kDayMs}[run % 3]},
                                 .relocates_scattered = run % 2 == 1,
                                 .segment_ms = run % 4 == 0 ? kDayMs : 7 * kDayMs};
     Simulation simulation(seed + run, {.uniform = policy});
@@ -341,7 +341,7 @@ TEST(PlannerSimulation, CopiesNothingWhenTrafficResumesAfterAllRecordsHaveExpire
   constexpr std::uint64_t kSeedWithAQuietWeek = 1'594'523'045;
   Simulation simulation(
       kSeedWithAQuietWeek,
-      {.uniform = CleaningPolicy{.retention_ms = kDayMs, .relocates_scattered = false, .segment_ms = 7 * kDayMs}});
+      {.uniform = CleaningPolicy{.retention = {.ms = kDayMs}, .relocates_scattered = false, .segment_ms = 7 * kDayMs}});
   simulation.run(60);
   EXPECT_EQ(simulation.moved_bytes, 0);
 }
@@ -354,12 +354,12 @@ TEST(PlannerSimulation, CopiesNoRecordTwiceInSteadyRetentionWithinTheShareOfSegm
     std::int64_t steady_bytes;
   };
   const std::vector<Case> cases{
-      {"defaults", {.retention_ms = 7 * kDayMs, .segment_ms = 7 * kDayMs}, 4000, 20 * kMiB},
-      {"the whole share", {.retention_ms = 7 * kDayMs, .segment_ms = kDayMs}, 4000, 100'000},
-      {"the whole share in bursts", {.retention_ms = 7 * kDayMs, .segment_ms = kDayMs}, 4000, 0},
-      {"a short segment.ms", {.retention_ms = 28 * kDayMs, .segment_ms = kHourMs}, 100, 4 * kMiB},
-      {"a size", {.retention_bytes = 100 * kMiB, .segment_ms = 7 * kDayMs}, 4000, 4 * kMiB},
-      {"a size and little traffic", {.retention_bytes = 2 * kMiB, .segment_ms = kDayMs}, 100, 50'000},
+      {"defaults", {.retention = {.ms = 7 * kDayMs}, .segment_ms = 7 * kDayMs}, 4000, 20 * kMiB},
+      {"the whole share", {.retention = {.ms = 7 * kDayMs}, .segment_ms = kDayMs}, 4000, 100'000},
+      {"the whole share in bursts", {.retention = {.ms = 7 * kDayMs}, .segment_ms = kDayMs}, 4000, 0},
+      {"a short segment.ms", {.retention = {.ms = 28 * kDayMs}, .segment_ms = kHourMs}, 100, 4 * kMiB},
+      {"a size", {.retention = {.bytes = 100 * kMiB}, .segment_ms = 7 * kDayMs}, 4000, 4 * kMiB},
+      {"a size and little traffic", {.retention = {.bytes = 2 * kMiB}, .segment_ms = kDayMs}, 100, 50'000},
   };
   for (const Case& each : cases) {
     SCOPED_TRACE(each.name);
@@ -374,7 +374,7 @@ TEST(PlannerSimulation, CopiesNoRecordTwiceInSteadyRetentionWithinTheShareOfSegm
 }
 
 TEST(PlannerSimulation, ShrinksInsteadOfExceedingTheShareOfSegments) {
-  const CleaningPolicy policy{.retention_ms = 28 * kDayMs, .relocates_scattered = true, .segment_ms = kHourMs};
+  const CleaningPolicy policy{.retention = {.ms = 28 * kDayMs}, .relocates_scattered = true, .segment_ms = kHourMs};
   Simulation simulation(test_seed(), {.uniform = policy, .partitions = 4000, .steady_bytes = 4 * kMiB});
   simulation.run(120);
   EXPECT_GT(simulation.recopied_bytes(), 0);

@@ -19,7 +19,8 @@ struct DiskPressure {
   std::int64_t reserve_bytes = 0;  // can be made available in addition
   std::uint64_t total_inodes = 0;
   std::uint64_t available_inodes = 0;
-  bool lacks_inodes = false;  // see is_short_of_inodes()
+  bool lacks_inodes = false;        // see is_short_of_inodes()
+  bool has_inexact_blocks = false;  // see DiskSpace
 };
 
 }  // namespace braid::storage

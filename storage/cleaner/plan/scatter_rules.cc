@@ -3,7 +3,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
-#include <ranges>
 #include <span>
 #include <utility>
 #include <vector>
@@ -24,24 +23,11 @@ constexpr std::int64_t kTailBytesPerCopyByte = 256;
 constexpr std::int64_t kCopyBytesPerCatalogByte = 32;
 /// A plan needs a survey, whose cost grows with the number of partitions.
 constexpr std::int64_t kSmallBytesPerSurveyedPartition = std::int64_t{4} << 10;
-constexpr std::int64_t kExpiresSoonMs = std::int64_t{10} * 60 * 1000;
 /// Whether a partition is scattered is judged by its newest files.
 constexpr std::size_t kJudgedSpansMax = 16;
-/// A file is emptied once duplicates take one byte in this many.
-constexpr std::int64_t kFileBytesPerDuplicateByte = 4;
-constexpr std::int64_t kLiveBytesPerDuplicateByte = 3;
-
-/// Whether the records up to the end of the span will soon be deleted.
-bool expires_shortly(const SurveyedPartition& partition, const Span& span, std::int64_t now_ms) {
-  const CleaningPolicy& policy = partition.policy;
-  const auto age_from_ms = [&](const Span& of) { return std::min(partition.age_from_ms(of, now_ms), now_ms); };
-  if (span.begin >= partition.retained_from) return false;
-  if (policy.retention_ms >= 0 && partition.due_ms(age_from_ms(span), policy.retention_ms) <= now_ms + kExpiresSoonMs)
-    return true;
-  // The partition has reached half of its size limit in half of that time.
-  return policy.retention_bytes >= 0 && age_from_ms(partition.spans.front()) >= now_ms - kExpiresSoonMs / 2 &&
-         partition.live_bytes() >= policy.retention_bytes / 2;
-}
+/// A sweep reads the log for all of its partitions together. With a smaller share of the scattered bytes than this, a
+/// partition's part of that reading costs more than reading and writing its own bytes, however long it waits.
+constexpr double kPayingShareMin = 1.0 / (2 * kSweptPartitionsMax);
 
 /// If a partition has the share p of the log, its batches come in runs of 1 / (1 - p).
 bool is_scattered(const SurveyedPartition& partition, std::span<const FileUse> files) {
@@ -69,107 +55,110 @@ std::int64_t copy_bytes_min(const SurveyedPartition& partition, std::int64_t tai
                   kCopyBytesPerCatalogByte * catalog_bytes);
 }
 
-/// Whether the partition has records in the newest GiB of the log.
-bool is_being_written(const SurveyedPartition& partition, const DirectoryState& state) {
-  constexpr std::int64_t kRecentLogBytes = std::int64_t{1} << 30;
-  if (!partition.is_in_shared_files() || state.files.size() <= 2) return partition.is_in_shared_files();
-  const Span& last = partition.spans.back();
-  const LogPosition recent{state.files.back().file.position.value - kRecentLogBytes};
-  return std::max(last.last_log_file, *last.log_file) >= std::min(recent, state.files.last(2).front().file.position);
-}
+/// The share that partitions have of the small batches in the CommitLog, second copies included.
+class ScatteredShares {
+ public:
+  explicit ScatteredShares(std::span<const FileUse> files) : files_(files) {
+    for (const FileUse& use : files) bytes_below_.push_back(bytes_below_.back() + use.small_batch_bytes);
+  }
 
-/// A partition that cannot move, for example because it is corrupt, keeps the duplicates of all others on the disk.
+  /// Whether the partition's share of its newest files pays for a copy. It must have records in the CommitLog.
+  bool pays(const SurveyedPartition& partition) const {
+    const auto judged = std::span(partition.spans).last(std::min(partition.spans.size(), kJudgedSpansMax));
+    const LogPosition first =
+        *std::ranges::find_if(judged, [](const Span& span) { return span.log_file.has_value(); })->log_file;
+    const LogPosition last = std::max(*judged.back().log_file, judged.back().last_log_file);
+    const std::int64_t all_bytes = bytes_below(LogPosition{last.value + 1}) - bytes_below(first);
+    return static_cast<double>(bytes_from(partition, first)) >= kPayingShareMin * static_cast<double>(all_bytes);
+  }
+
+  static std::int64_t bytes_from(const SurveyedPartition& partition, LogPosition file) {
+    std::int64_t bytes = 0;
+    for (const std::vector<Span>* const spans : {&partition.spans, &partition.duplicates})
+      for (auto span = spans->rbegin(); span != spans->rend() && span->log_file >= file; ++span) bytes += span->bytes;
+    return bytes;
+  }
+
+ private:
+  std::int64_t bytes_below(LogPosition position) const {
+    const auto file =
+        std::ranges::lower_bound(files_, position, {}, [](const FileUse& of) { return of.file.position; });
+    return bytes_below_[static_cast<std::size_t>(file - files_.begin())];
+  }
+
+  std::span<const FileUse> files_;
+  std::vector<std::int64_t> bytes_below_{0};
+};
+
+/// Files that cannot be freed, for example because a partition is corrupt, keep their second copies on the disk.
 bool has_too_many_duplicates(const DirectoryState& state) {
-  std::int64_t largest_bytes = 0;
-  std::int64_t excess_bytes = 0;
-  for (const FileUse& use : state.files) {
-    largest_bytes = std::max(largest_bytes, use.file.bytes);
-    excess_bytes += use.duplicate_bytes;
-  }
-  excess_bytes -= 2 * largest_bytes;
-  for (auto partition = state.survey.begin(); partition != state.survey.end() && excess_bytes > 0; ++partition)
-    excess_bytes -= partition->live_bytes() / kLiveBytesPerDuplicateByte;
-  return excess_bytes > 0;
-}
-
-/// The records that keep the sealed files with many duplicates on the disk.
-Boundaries find_remainders(const DirectoryState& state, bool is_urgent, Plan& plan) {
-  std::vector<LogPosition> wasteful;  // newest first
-  std::int64_t freed_bytes = 0;
-  for (const FileUse& use : std::views::reverse(state.files)) {
-    if (use.file.active || use.duplicate_bytes * kFileBytesPerDuplicateByte <= use.file.bytes) continue;
-    if (use.user_bytes > 0 && !request_file(use, plan)) continue;
-    if (use.user_bytes > 0) wasteful.push_back(use.file.position);
-    freed_bytes += use.file.bytes;
-  }
-  Boundaries remainders;
-  for (std::size_t index = 0; index < state.survey.size() && !wasteful.empty(); ++index) {
-    const SurveyedPartition& partition = state.survey[index];
-    if (partition.internal || !partition.is_in_shared_files()) continue;
-    for (const LogPosition file : wasteful) {
-      const Span* const span = find_span_in(partition, file);
-      if (span == nullptr || span->begin >= partition.high_watermark) continue;
-      if (!expires_shortly(partition, *span, state.now_ms))
-        remainders[index] = std::min(span->end, partition.high_watermark);
-      break;
-    }
-  }
-  // A partition moves from its start, and a few files are not worth moving a long history for.
-  if (!is_urgent && bytes_to_move(state.survey, remainders, {}, freed_bytes) > freed_bytes) remainders.clear();
-  return remainders;
+  std::int64_t bytes = 0;
+  for (const FileUse& use : state.files) bytes += use.duplicate_disk_bytes();
+  return exceeds_share(state, bytes, kLiveBytesPerDuplicateByte);
 }
 
 }  // namespace
 
+bool expires_shortly(const SurveyedPartition& partition, const Span& span, std::int64_t now_ms) {
+  const CleaningPolicy& policy = partition.policy;
+  const auto age_from_ms = [&](const Span& of) { return std::min(partition.age_from_ms(of, now_ms), now_ms); };
+  if (span.begin >= partition.retained_from) return false;
+  if (policy.retention.ms >= 0 &&
+      partition.due_ms(age_from_ms(span), policy.retention.ms) <= now_ms + kExpiresShortlyMs)
+    return true;
+  // The partition has reached half of its size limit in half of that time.
+  return policy.retention.bytes >= 0 && age_from_ms(partition.spans.front()) >= now_ms - kExpiresShortlyMs / 2 &&
+         partition.live_bytes() >= policy.retention.bytes / 2;
+}
+
 bool is_scatter_due(const PlannerMemory& memory, AppendedBytes appended, std::int64_t tail_bytes) {
   const std::int64_t small_bytes_min =
       std::min(kSmallBytesPerSurveyedPartition, tail_bytes / kTailBytesPerCopyByte) * memory.partition_count;
-  return tail_bytes > 0 && !memory.is_scatter_suspended && appended.all - memory.scattered_at.all >= tail_bytes / 2 &&
+  return tail_bytes > 0 && appended.all - memory.scattered_at.all >= tail_bytes / 2 &&
          appended.small - memory.scattered_at.small > small_bytes_min;
 }
 
-// Emptying a file takes a copy for each of its partitions, and a sweep for each kSweptPartitionsMax of them.
 Boundaries find_scattered(const DirectoryState& state, PlannerMemory& memory) {
-  const auto is_active = [&](const SurveyedPartition& partition) { return is_being_written(partition, state); };
-  const auto relocates = [](const SurveyedPartition& partition) { return partition.policy.relocates_scattered; };
-  memory.is_scatter_suspended = std::cmp_greater(std::ranges::count_if(state.survey, is_active), kManyPartitions) &&
-                                std::ranges::any_of(state.survey, relocates);
   Boundaries scattered;
-  if (memory.is_scatter_suspended) return scattered;
+  if (state.files.empty()) return scattered;
+  const ScatteredShares shares(state.files);
+  const LogPosition recent_file = state.files.last(std::min<std::size_t>(state.files.size(), 2))[0].file.position;
+  std::int64_t recent_bytes = 0;
+  std::int64_t staying_bytes = 0;
   for (std::size_t index = 0; index < state.survey.size(); ++index) {
     const SurveyedPartition& partition = state.survey[index];
-    if (!partition.policy.relocates_scattered || !partition.is_in_shared_files()) continue;
+    if (!partition.policy.relocates_scattered) continue;
+    const bool is_in_log = partition.is_in_shared_files();
+    if (is_in_log && !is_scattered(partition, state.files)) continue;
+    const std::int64_t bytes = ScatteredShares::bytes_from(partition, recent_file);
+    recent_bytes += bytes;
+    if (!is_in_log) continue;
+    if (!shares.pays(partition)) {
+      staying_bytes += bytes;
+      continue;
+    }
     const Offset end = std::min(partition.high_watermark, partition.spans.back().end);
-    if (is_scattered(partition, state.files) && !expires_shortly(partition, partition.spans.back(), state.now_ms) &&
+    if (!expires_shortly(partition, partition.spans.back(), state.now_ms) &&
         partition.unmoved_bytes(end) >= copy_bytes_min(partition, state.tail_bytes))
-      scattered[index] = end;
+      scattered.emplace_hint(scattered.end(), index, end);
   }
-  // The same holds for the old files of partitions that have fallen idle.
-  if (scattered.size() > kManyPartitions)
-    std::erase_if(scattered, [&](const auto& each) { return !is_active(state.survey[each.first]); });
+  // The two thresholds differ, so that the state does not change with every plan.
+  memory.is_scatter_suspended = 4 * staying_bytes > (memory.is_scatter_suspended ? 2 : 3) * recent_bytes;
   return scattered;
 }
 
-Boundaries plan_for_scattered(const DirectoryState& state, Boundaries scattered, Plan& plan) {
-  PlannerMemory& memory = plan.memory;
+Boundaries plan_for_scattered(const DirectoryState& state, Boundaries scattered, PlannerMemory& memory) {
   const bool was_due = is_scatter_due(memory, state.appended, state.tail_bytes);
   if (was_due) memory.scattered_at = state.appended;
-  memory.partition_count = std::ssize(state.survey);
-  if (memory.is_scatter_suspended) return {};
   const std::int64_t half_tail_bytes = state.tail_bytes / 2;
   if (state.files.empty() || state.files.back().file.position.value + state.files.back().file.bytes < half_tail_bytes)
     return {};
 
-  const bool is_wasteful = has_too_many_duplicates(state);
   std::int64_t backlog_bytes = 0;
   for (auto each = scattered.begin(); each != scattered.end() && backlog_bytes < half_tail_bytes; ++each)
     backlog_bytes += state.survey[each->first].unmoved_bytes(each->second);
-  if (is_wasteful || (!was_due && backlog_bytes < half_tail_bytes)) {
-    scattered.clear();
-  } else {
-    memory.scattered_at = state.appended;
-  }
-  scattered.merge(find_remainders(state, is_wasteful, plan));
+  if (has_too_many_duplicates(state) || (!was_due && backlog_bytes < half_tail_bytes)) return {};
+  memory.scattered_at = state.appended;
   std::erase_if(scattered, [&](const auto& each) { return memory.failures.contains(state.survey[each.first].id); });
 
   // As many of the oldest files as make copies of a good size are freed before the next ones are begun.

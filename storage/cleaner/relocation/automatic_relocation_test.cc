@@ -84,7 +84,7 @@ TEST_F(AutomaticRelocation, LeavesAPartitionThatHasTheLogToItself) {
 
 TEST_F(AutomaticRelocation, LeavesRecordsThatOptOutOrExpireSoon) {
   interleave(40);
-  for (const CleaningPolicy& policy : {CleaningPolicy{}, {.retention_ms = 60'000, .relocates_scattered = true}}) {
+  for (const CleaningPolicy& policy : {CleaningPolicy{}, {.retention = {.ms = 60'000}, .relocates_scattered = true}}) {
     set_policies(policy);
     world.clean(1000, 3);
     EXPECT_EQ(world.counters().relocated_bytes, 0);

@@ -13,6 +13,7 @@ namespace braid::storage {
 void RelocationJob::schedule(const Survey& survey, const Plan& plan) {
   cancel();
   bytes_left_ = plan.moved_bytes_max;
+  moves_part_of_file_ = plan.moved_bytes_max < INT64_MAX;
   needs_reserve_ = plan.needs_reserve;
   for (std::size_t index = 0; index < survey.size(); ++index) {
     const SurveyedPartition& partition = survey[index];
@@ -45,7 +46,8 @@ Result<void> RelocationJob::step(std::int64_t now_ms) {
 Result<void> RelocationJob::begin_sweep() {
   std::vector<PartitionMove*> moves;
   sweep_bytes_ = 0;
-  while (!planned_.empty() && moves.size() < kSweptPartitionsMax) {
+  // Holes can follow a part of a file only if all of its partitions have moved up to the same position.
+  while (!planned_.empty() && (moves_part_of_file_ || moves.size() < kSweptPartitionsMax)) {
     SurveyedPartition partition = planned_.take();
     if (partition.id == compaction_.moved_partition()) continue;
     const Target& target = targets_.at(partition.id);
@@ -117,8 +119,7 @@ Result<Work> RelocationJob::copy(RelocationRun& run, PartitionMove& move) {
 Result<void> RelocationJob::copy_fullest(RelocationRun& run) {
   sweep_.sort([](const PartitionMove& left, const PartitionMove& right) { return left.held_bytes > right.held_bytes; });
   std::int64_t left_bytes = held_bytes();
-  auto move = sweep_.begin();
-  for (std::size_t count = 0; count < kRelocatedPerCommit && move != sweep_.end(); ++count) {
+  for (auto move = sweep_.begin(); !run.is_full() && move != sweep_.end();) {
     if (!scans_.empty() && left_bytes < held_bytes_max_) break;
     left_bytes -= move->held_bytes;
     Work work = Work::kDone;
@@ -137,7 +138,7 @@ Result<void> RelocationJob::copy_fullest(RelocationRun& run) {
 }
 
 Result<void> RelocationJob::copy_by_age(RelocationRun& run) {
-  for (std::size_t count = 0; count < kRelocatedPerCommit && !by_age_.empty(); ++count) {
+  while (!run.is_full() && !by_age_.empty()) {
     PartitionMove move{by_age_.take()};
     if (move.partition.id == compaction_.moved_partition()) continue;
     TRY(const Work work, copy(run, move));

@@ -61,6 +61,7 @@ class RelocationJob final : public CleanerJob {
   std::int64_t sweep_bytes_ = 0;               // planned for sweep_
   std::int64_t held_bytes_max_ = 0;
   std::int64_t bytes_left_ = 0;  // that the planned moves may still read
+  bool moves_part_of_file_ = false;
   bool needs_reserve_ = false;
   bool found_disk_full_ = false;
   PartitionQueue by_age_;

@@ -5,7 +5,7 @@
 
 #include "protocol/base/check.h"
 #include "storage/cleaner/limits.h"
-#include "storage/env/file_syncs.h"
+#include "storage/errors.h"
 #include "storage/relocation/relocated_writer.h"
 
 namespace braid::storage {
@@ -38,8 +38,7 @@ Result<Work> RelocationRun::copy(PartitionMove& move) {
   bool is_interrupted = false;
   const auto append = [&](const protocol::RecordBatch& batch) -> Result<ScanStep> {
     if (batch.base_offset() > tracker.cut().offset.value) return make_error_code(StorageErrc::corrupt);
-    if (!prepared_) TRY_DO(access_.prepare_segments());
-    prepared_ = true;
+    TRY_DO(commits_.prepare());
     if (writer.written_bytes() == 0) was_swept = access_.sweep_later(entry.key);
     TRY_DO(writer.append(batch.bytes()));
     tracker.pass(batch);
@@ -66,41 +65,24 @@ Result<Work> RelocationRun::copy(PartitionMove& move) {
   if (writer.written_bytes() == 0) return Work::kDone;
   TRY(std::vector<RelocatedSegment> segments, writer.finish());
   protocol::check(segments.back().info.end == tracker.cut().offset, "the segments end at the new boundary");
-  copies_.push_back({partition, std::move(segments), tracker.cut(), was_swept});
-  bytes_ += writer.written_bytes();
+  const auto written = std::span(segments).subspan(std::max<std::size_t>(entry.segments.size(), 1) - 1);
+  const Copy copy{partition, segments, tracker.cut(), writer.written_bytes(), was_swept};
+  commits_.add(entry.key, written, {watch_, [this, copy] { return record(copy); }});
   return done_if(!is_interrupted);
 }
 
-Result<void> RelocationRun::sync_segments() {
-  PathSet paths;
-  for (const Copy& each : copies_) {
-    const RelocationEntry& before = each.partition.entry;
-    const auto written = std::span(each.segments).subspan(std::max<std::size_t>(before.segments.size(), 1) - 1);
-    paths.merge(relocated_paths(before.key, written));
-  }
-  return access_.store().relocated_files().sync(paths);
-}
-
-Result<void> RelocationRun::commit() {
-  if (copies_.empty()) return protocol::ok();
-  TRY_DO(sync_segments());
-  TRY_DO(watch_.verify());
-  const auto record = [&](std::size_t index) -> Result<LogPosition> {
-    const Copy& each = copies_[index];
-    if (!access_.exists(each.partition)) return LogPosition{0};
-    RelocationEntry changed = each.partition.entry;
-    protocol::check(changed.boundary < each.boundary.offset, "a copy raises the boundary, so no record moves twice");
-    changed.segments = each.segments;
-    changed.boundary = each.boundary.offset;
-    TRY(const LogPosition position,
-        access_.store().commit(each.partition.id, std::move(changed), each.boundary.dead_bytes));
-    const RelocationEntry& committed = *access_.store().table().find(each.partition.id)->entry;
-    if (each.was_swept && committed.segments.size() == each.segments.size()) access_.skip_sweep(committed.key);
-    return position;
-  };
-  TRY_DO(access_.change_each(copies_.size(), record));
-  access_.counters().relocated_bytes += bytes_;
-  return access_.sync();
+Result<LogPosition> RelocationRun::record(const Copy& copy) {
+  if (!access_.exists(copy.partition)) return make_error_code(StorageErrc::stale_read);
+  RelocationEntry changed = copy.partition.entry;
+  protocol::check(changed.boundary < copy.boundary.offset, "a copy raises the boundary, so no record moves twice");
+  changed.segments = copy.segments;
+  changed.boundary = copy.boundary.offset;
+  TRY(const LogPosition position,
+      access_.store().commit(copy.partition.id, std::move(changed), copy.boundary.dead_bytes));
+  const RelocationEntry& committed = *access_.store().table().find(copy.partition.id)->entry;
+  if (copy.was_swept && committed.segments.size() == copy.segments.size()) access_.skip_sweep(committed.key);
+  access_.counters().relocated_bytes += copy.bytes;
+  return position;
 }
 
 }  // namespace braid::storage

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "storage/cleaner/job/segment_commits.h"
 #include "storage/cleaner/job/store_access.h"
 #include "storage/env/sync_watch.h"
 
@@ -34,25 +35,25 @@ class RelocationRun {
   /// Copies the move's batches and, if they reach its boundary, the later ones that are old enough. Stops early when
   /// the step is over. Each partition may be copied once in a run.
   Result<Work> copy(PartitionMove& move);
-  /// Nothing is committed if any sync of the directory has failed since the run began.
-  Result<void> commit();
+  bool is_full() const { return commits_.is_full(); }
+  Result<void> commit() { return commits_.commit(); }
 
  private:
   struct Copy {
     SurveyedPartition partition;
     std::vector<RelocatedSegment> segments;
     Cut boundary;
+    std::int64_t bytes = 0;
     bool was_swept = false;  // the partition had no uncommitted files before
   };
 
-  Result<void> sync_segments();
+  /// On the lane.
+  Result<LogPosition> record(const Copy& copy);
 
   StoreAccess& access_;
   const std::int64_t now_ms_;
   SyncWatch watch_{access_.store().relocated_files().file_system()};
-  bool prepared_ = false;
-  std::vector<Copy> copies_;
-  std::int64_t bytes_ = 0;
+  SegmentCommits commits_{access_};
 };
 
 }  // namespace braid::storage

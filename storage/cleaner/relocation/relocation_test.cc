@@ -28,7 +28,7 @@ class Relocation : public CleanedStoreTest {
 INSTANTIATE_TEST_SUITE_P(Layouts, Relocation, testing::Values(Layout::kCommitLog), layout_test_name);
 
 TEST_P(Relocation, ATrickleOfPermanentRecordsPinsNoFilesAndMovesOnce) {
-  run_mixed_load({.retention_ms = 3000}, {});
+  run_mixed_load({.retention = {.ms = 3000}}, {});
   expect_contents(2, world.appended[2]);
   EXPECT_LE(world.counters().relocated_bytes, world.view(2).size_bytes);
   EXPECT_LE(used_bytes(), 2 * (world.view(1).size_bytes + world.view(2).size_bytes) + 3 * kFileBytes);
@@ -43,13 +43,13 @@ TEST_P(Relocation, ATrickleOfPermanentRecordsPinsNoFilesAndMovesOnce) {
 }
 
 TEST_P(Relocation, NothingMovesWithOneRetentionTime) {
-  run_mixed_load({.retention_ms = 3000}, {.retention_ms = 3000});
+  run_mixed_load({.retention = {.ms = 3000}}, {.retention = {.ms = 3000}});
   EXPECT_EQ(world.counters().relocated_bytes, 0);
   EXPECT_LE(used_bytes(), 5 * kFileBytes);
 }
 
 TEST_P(Relocation, NothingMovesWhenSizeLimitsExpireTogether) {
-  run_mixed_load({.retention_bytes = 190'000}, {.retention_bytes = 10'000});
+  run_mixed_load({.retention = {.bytes = 190'000}}, {.retention = {.bytes = 10'000}});
   EXPECT_EQ(world.counters().relocated_bytes, 0);
 }
 
@@ -86,7 +86,7 @@ TEST_P(Relocation, ByAgeKeepsEpochsTimesAndRetention) {
     EXPECT_TRUE(world.decode(world.fetch(1, from, record.timestamp).value()).contains(offset)) << offset;
   }
   for (const int start : {3, 10, 31, 35, 36}) {
-    world.policies[CleanedStore::topic_id(1)] = {.retention_ms = 400 - 10 * start};
+    world.policies[CleanedStore::topic_id(1)] = {.retention = {.ms = 400 - 10 * start}};
     world.clean();
     expect_contents(1, world.appended_from(1, start));
     EXPECT_EQ(world.fetch(1, Offset{start - 1}).error(), make_error_code(StorageErrc::offset_out_of_range));
@@ -162,7 +162,7 @@ TEST_P(Relocation, ManyPartitionsFsyncEachFileOnceAndSurviveAPowerLoss) {
     ++calls[call.operation];
   });
   world.clean();
-  EXPECT_EQ(calls[Operation::kSync], 3 * kTopics);
+  EXPECT_EQ(calls[Operation::kSync], kTopics);
   EXPECT_EQ(calls[Operation::kSyncDirectory], kTopics + 1);
   disk.observe({});
   disk.restart({CutVariant::kDropUnsynced});
@@ -208,7 +208,7 @@ TEST_P(Relocation, AFullDiskWithOnlyTheActiveFileHeals) {
   full.commit_log_options.new_store = small_store_options().new_store;
   full.commit_log_options.new_store.file_bytes = 1 << 30;
   ASSERT_TRUE(full.open().has_value());
-  full.create(1, {{.retention_ms = 1000}});
+  full.create(1, {{.retention = {.ms = 1000}}});
   full.create(2, CleaningPolicy{});
   for (int cycle = 0; cycle < 2; ++cycle) {
     int batches = 0;

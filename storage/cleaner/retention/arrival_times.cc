@@ -14,7 +14,7 @@ namespace {
 Offset first_aging_offset(const SurveyedPartition& partition) {
   const CleaningPolicy& policy = partition.configured;
   const RelocationEntry& entry = partition.entry;
-  if (policy.retention_ms >= 0) return entry.start;
+  if (policy.retention.ms >= 0) return entry.start;
   Offset first{INT64_MAX};
   if (policy.compacts) first = std::max(entry.start, entry.compaction.clean_end);
   return policy.relocate_after_ms >= 0 ? std::min(first, entry.boundary) : first;

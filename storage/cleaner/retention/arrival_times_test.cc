@@ -21,7 +21,7 @@ TEST_P(OddTimestamps, MaximumLagHoldsWhateverTheFirstRecordSays) {
   int topic = 0;
   for (const std::int64_t retention_ms : {std::int64_t{-1}, 100 * kHourMs}) {
     for (const std::int64_t ahead_ms : {std::int64_t{0}, 50 * kMinuteMs, 1000 * kHourMs}) {
-      world.create(++topic, {{.retention_ms = retention_ms, .compacts = true, .compaction_lag_ms_max = kHourMs}});
+      world.create(++topic, {{.retention = {.ms = retention_ms}, .compacts = true, .compaction_lag_ms_max = kHourMs}});
       for (std::size_t round = 1; round <= 2; ++round) {
         SCOPED_TRACE(testing::Message() << retention_ms << " " << ahead_ms << " " << round);
         world.append(topic, {{"k", "old", ahead_ms == 0 ? undated() : world.wall_ms + ahead_ms}});
@@ -49,7 +49,7 @@ TEST_P(OddTimestamps, MaximumLagHoldsForAnUndatedRecordFromBeforeARestart) {
 }
 
 TEST_P(OddTimestamps, AnUndatedRecordDoesNotTakeTheAgeOfItsNeighbours) {
-  world.create(1, {{.retention_ms = kHourMs}});
+  world.create(1, {{.retention = {.ms = kHourMs}}});
   world.create(2, {{.compacts = true, .compaction_lag_ms_min = kHourMs, .segment_ms = 1}});
   for (const int topic : {1, 2}) {
     world.append(topic, {{"k", "ancient", world.wall_ms - 100 * kHourMs}});
@@ -67,7 +67,7 @@ TEST_P(OddTimestamps, AnUndatedRecordDoesNotTakeTheAgeOfItsNeighbours) {
 }
 
 TEST_P(OddTimestamps, AStreamOfThemExpiresOnTime) {
-  for (const int topic : {1, 2, 3}) world.create(topic, {{.retention_ms = 200 * kMinuteMs}});
+  for (const int topic : {1, 2, 3}) world.create(topic, {{.retention = {.ms = 200 * kMinuteMs}}});
   for (std::int64_t minute = 1; minute <= 450; ++minute) {
     world.append(1, {{"k", "v", undated()}});
     world.append(2, {{"k", "v", far_ahead()}});

@@ -21,9 +21,9 @@ void DeletionLog::note(const SurveyedPartition& partition, Offset begin, std::in
   Pending& topic = add_range(partition.topic_name, partition.entry.key.queue, {begin, partition.entry.start});
   topic.bytes += bytes;
   topic.has_local_limits = partition.has_local_limits;
-  if (reasons.time) topic.retention_ms = partition.policy.retention_ms;
+  if (reasons.time) topic.retention_ms = partition.policy.retention.ms;
   if (reasons.size && partition.frees_full_disk) topic.freed_full_disk = true;
-  if (reasons.size && !partition.frees_full_disk) topic.retention_bytes = partition.policy.retention_bytes;
+  if (reasons.size && !partition.frees_full_disk) topic.retention_bytes = partition.policy.retention.bytes;
   topic.expired_on_arrival = topic.expired_on_arrival || reasons.expired_on_arrival;
 }
 

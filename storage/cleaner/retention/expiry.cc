@@ -34,14 +34,14 @@ Expiry::Expiry(const SurveyedPartition& partition, std::int64_t now_ms, Retentio
 }
 
 const Span* Expiry::take_spans() {
-  const std::int64_t limit = partition_.policy.retention_bytes;
+  const std::int64_t limit = partition_.policy.retention.bytes;
   while (current_ < partition_.spans.size() && offered_ != current_) {
     const Span& span = partition_.spans[current_];
     // A size that is only an upper bound must not delete anything that precedes it.
     const bool is_excess = limit >= 0 && span.end >= unmeasured_end_ && left_bytes_ - span.bytes - step_.bytes >= limit;
-    if (take(span, partition_.whole_age_from_ms(span, partition_.policy.retention_ms, now_ms_), is_excess)) continue;
+    if (take(span, partition_.whole_age_from_ms(span, partition_.policy.retention.ms, now_ms_), is_excess)) continue;
     offered_ = current_;
-    return span.begin < end_ && (partition_.policy.retention_ms >= 0 || excess_bytes() > 0) ? &span : nullptr;
+    return span.begin < end_ && (partition_.policy.retention.ms >= 0 || excess_bytes() > 0) ? &span : nullptr;
   }
   return nullptr;
 }
@@ -50,6 +50,12 @@ bool Expiry::is_due(const Span& batch) const {
   return batch.end <= end_ &&
          (batch.bytes <= excess_bytes() ||
           is_expired(partition_.age_from_ms(batch.end, batch.timestamp_max, now_ms_), now_ms_ - step_.ms));
+}
+
+std::int64_t Expiry::late_ms(const Span& batch) const {
+  if (batch.bytes <= excess_bytes()) return INT64_MAX;
+  return now_ms_ - partition_.due_ms(partition_.age_from_ms(batch.end, batch.timestamp_max, now_ms_),
+                                     partition_.policy.retention.ms);
 }
 
 bool Expiry::take_batch(const Span& batch) {
@@ -68,19 +74,19 @@ void Expiry::take_excess(const Span& part) {
 }
 
 std::optional<std::int64_t> Expiry::timestamp_min() const {
-  const std::int64_t retention_ms = partition_.policy.retention_ms;
+  const std::int64_t retention_ms = partition_.policy.retention.ms;
   const std::int64_t cutoff_ms = retention_ms >= 0 ? partition_.cutoff_ms(retention_ms, now_ms_) : 0;
   return cutoff_ms > 0 ? std::optional(cutoff_ms) : std::nullopt;
 }
 
 std::int64_t Expiry::excess_bytes() const {
-  const std::int64_t limit = partition_.policy.retention_bytes;
+  const std::int64_t limit = partition_.policy.retention.bytes;
   if (limit < 0 || current_ == partition_.spans.size() || partition_.spans[current_].end <= unmeasured_end_) return 0;
   return std::max<std::int64_t>(left_bytes_ - taken_bytes_ - step_.bytes, limit) - limit;
 }
 
 bool Expiry::is_expired(std::int64_t age_from_ms, std::int64_t at_ms) const {
-  return partition_.policy.retention_ms >= 0 && partition_.due_ms(age_from_ms, partition_.policy.retention_ms) < at_ms;
+  return partition_.policy.retention.ms >= 0 && partition_.due_ms(age_from_ms, partition_.policy.retention.ms) < at_ms;
 }
 
 bool Expiry::take(const Span& records, std::int64_t age_from_ms, bool is_excess) {

@@ -28,6 +28,8 @@ class Expiry {
   /// is none or it has been returned before. The other take functions are for parts of that span.
   const Span* take_spans();
   bool is_due(const Span& batch) const;
+  /// For how long a due batch has been beyond its limit. That is INT64_MAX for the size limit.
+  std::int64_t late_ms(const Span& batch) const;
   bool take_batch(const Span& batch);
   /// For batches that are all older than timestamp_min(). The part has the timestamp of the last of them.
   void take_older(const Span& part);

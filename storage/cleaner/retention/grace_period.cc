@@ -115,7 +115,7 @@ void GracePeriod::save() {
 
 void GracePeriod::restrict(const TopicId& topic, CleaningPolicy& policy) const {
   if (!hold_ || !hold_->topics.contains(topic)) return;
-  policy.retention_ms = policy.retention_bytes = -1;
+  policy.retention = {};
   policy.compacts = false;
 }
 
@@ -160,7 +160,7 @@ Result<void> GracePeriod::report(const Survey& survey, Retention& retention) {
     const CleaningPolicy& policy = partition.policy;
     const bool is_held = hold_ && hold_->topics.contains(topic);
     // With a shorter retention, the records expire one by one before then.
-    const bool waits = ages_.gap_ms() > 0 && policy.retention_ms >= ages_.wait_left_ms();
+    const bool waits = ages_.gap_ms() > 0 && policy.retention.ms >= ages_.wait_left_ms();
     if (!(is_held || waits) || announced.contains(topic) || partition.spans.empty()) continue;
     // Tiered storage names the topics that will lose remote records.
     if (partition.has_local_limits || partition.frees_full_disk) continue;
@@ -168,8 +168,8 @@ Result<void> GracePeriod::report(const Survey& survey, Retention& retention) {
     TRY_DO(host.pause(0));  // a shutdown also makes the read fail
     if (!expires && !(is_held && policy.compacts)) continue;
     announced.insert(topic);
-    const std::string setting = expires ? "retention.ms=" + std::to_string(policy.retention_ms) +
-                                              ", retention.bytes=" + std::to_string(policy.retention_bytes)
+    const std::string setting = expires ? "retention.ms=" + std::to_string(policy.retention.ms) +
+                                              ", retention.bytes=" + std::to_string(policy.retention.bytes)
                                         : "cleanup.policy=compact";
     host.report(CleanerHost::Severity::kWarning,
                 "topic " + partition.topic_name + " will lose records when the grace period ends (" + setting + ")");

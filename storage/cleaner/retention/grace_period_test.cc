@@ -31,7 +31,7 @@ class ClockGap : public CleanedStoreTest {
 INSTANTIATE_TEST_SUITE_P(Layouts, ClockGap, testing::ValuesIn(kTestLayouts), layout_test_name);
 
 TEST_P(ClockGap, ASteadyTopicStaysLevelAcrossAWeekendAndAJump) {
-  world.create(1, {{.retention_ms = 65 * kMinute}});
+  world.create(1, {{.retention = {.ms = 65 * kMinute}}});
   for (int step = 0; step < 30; ++step) {
     if (step == 10 || step == 20) shift_clock(3 * kDay, step == 10);
     fill(1, 1, 10);
@@ -44,12 +44,12 @@ TEST_P(ClockGap, ASteadyTopicStaysLevelAcrossAWeekendAndAJump) {
 
 TEST_P(ClockGap, ALowerRetentionShortensTheWaitAndSizeLimitsDoNotWait) {
   for (const int topic : {1, 2, 3}) {
-    world.create(topic, {{.retention_ms = 7 * kDay}});
+    world.create(topic, {{.retention = {.ms = 7 * kDay}}});
     fill(topic, 3, 10);
   }
   shift_clock(9 * kDay, true);
-  world.policies[CleanedStore::topic_id(2)].retention_ms = kHour;
-  world.policies[CleanedStore::topic_id(3)].retention_bytes = 0;
+  world.policies[CleanedStore::topic_id(2)].retention.ms = kHour;
+  world.policies[CleanedStore::topic_id(3)].retention.bytes = 0;
   world.clean();
   EXPECT_EQ(records(2), 3);
   EXPECT_EQ(records(3), 0);
@@ -63,7 +63,7 @@ TEST_P(ClockGap, ALowerRetentionShortensTheWaitAndSizeLimitsDoNotWait) {
 }
 
 TEST_P(ClockGap, DiskPressureIsLoggedAndDoesNotEndTheWait) {
-  world.create(1, {{.retention_ms = 7 * kDay}});
+  world.create(1, {{.retention = {.ms = 7 * kDay}}});
   fill(1, 3, 10);
   shift_clock(9 * kDay, true);
   world.messages.clear();
@@ -80,7 +80,7 @@ TEST_P(ClockGap, RecordsFromBeforeAndDuringAWrongClockKeepTheirRetention) {
   for (const std::int64_t error_ms : {kDecade, -kDecade}) {
     for (const bool restarts : {false, true}) {
       SCOPED_TRACE(++topic);
-      world.create(topic, {{.retention_ms = 2 * kDay}});
+      world.create(topic, {{.retention = {.ms = 2 * kDay}}});
       fill(topic, 1, 10);
       world.clean(kDay);
       shift_clock(error_ms, restarts);

@@ -1,6 +1,7 @@
 #include "storage/cleaner/retention/retention.h"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <memory>
 #include <utility>
@@ -12,8 +13,9 @@
 namespace braid::storage {
 namespace {
 
-/// Partitions that hold their indexes at the same time, and share their reads of the CommitLog.
-constexpr std::size_t kJointSearchesMax = 1024;
+/// Partitions that hold their indexes at the same time, and share their reads of the CommitLog. No other job runs
+/// meanwhile.
+constexpr std::size_t kJointSearchesMax = 256;
 
 Span span_of(const protocol::RecordBatch& batch) {
   return {.begin = Offset{batch.base_offset()},
@@ -23,32 +25,20 @@ Span span_of(const protocol::RecordBatch& batch) {
 }
 
 bool may_exceed_size_limit(const SurveyedPartition& partition) {
-  const std::int64_t limit = partition.policy.retention_bytes;
+  const std::int64_t limit = partition.policy.retention.bytes;
   return partition.applies_retention && limit >= 0 && partition.live_bytes() > limit;
 }
 
 bool needs_age_mark(const SurveyedPartition& partition, std::int64_t now_ms) {
   const CleaningPolicy& policy = partition.policy;
   const RelocationEntry& entry = partition.entry;
-  if (policy.retention_ms < 0 && policy.relocate_after_ms < 0 && !policy.compacts) return false;
+  if (policy.retention.ms < 0 && policy.relocate_after_ms < 0 && !policy.compacts) return false;
   // A mark stays until the records that it covers have been dealt with.
-  const Offset done = policy.retention_ms >= 0 ? entry.start
+  const Offset done = policy.retention.ms >= 0 ? entry.start
                       : policy.compacts        ? std::max(entry.start, entry.compaction.clean_end)
                                                : entry.boundary;
   if (entry.age_mark.end > done && entry.age_mark.time_ms <= now_ms) return false;
   return partition.has_unusable_timestamps(done, now_ms);
-}
-
-/// With many partitions, a span goes whole, as a segment does in Kafka. A search would take several reads for each.
-bool waits_for_whole_span(const SurveyedPartition& partition, const Span& span, const CleanerRound& round) {
-  if (round.survey.size() <= kManyPartitions || !span.log_file || span.bytes >= kSearchedSpanBytesMin) return false;
-  const CleaningPolicy& policy = partition.policy;
-  if (policy.retention_ms < 0) return true;
-  const auto file = std::ranges::lower_bound(round.files, *span.log_file, {}, &SharedFile::position);
-  const bool is_listed = file != round.files.end() && file->position == span.log_file;
-  if (!is_listed || (file->active && file->created_ms == 0)) return true;  // a later check knows its age
-  return round.now_ms <
-         later_by(later_by(file->created_ms, policy.retention_ms), whole_span_wait_ms(policy.segment_ms));
 }
 
 }  // namespace
@@ -62,21 +52,22 @@ struct Retention::Measurement {
 /// The search for one partition's new log start.
 struct Retention::Search {
   SurveyedPartition& partition;
+  Terms terms;
   Expiry expiry;
   const Span* span = nullptr;  // in which it continues
   std::unique_ptr<SpanIndex> index = {};
-
-  /// Takes the spans that have expired whole, and sets `span` if the next one must be searched.
-  void take_spans(const CleanerRound& round) {
-    span = expiry.take_spans();
-    if (span != nullptr && waits_for_whole_span(partition, *span, round)) span = nullptr;
-  }
+  double lateness = 0;  // of its next batch, in steps
 };
 
 Result<void> Retention::run_round(const CleanerRound& round) {
   if (round.checks.retention || round.checks.compaction)
     TRY_DO(access_.contain(mark_ages(round.survey, round.latest_ms), activity()));
-  return round.checks.retention ? expire(round) : protocol::ok();
+  return round.checks.retention ? check(round) : protocol::ok();
+}
+
+void Retention::clock_jumped(std::int64_t /*from_ms*/, std::int64_t /*to_ms*/) {
+  earlier_ms_.reset();
+  waiting_.clear();
 }
 
 Result<void> Retention::measure(Survey& survey, std::int64_t now_ms, std::int64_t uptime_ms) {
@@ -143,57 +134,107 @@ Result<void> Retention::mark_ages(Survey& survey, std::int64_t now_ms) {
   });
 }
 
-Result<void> Retention::expire(const CleanerRound& round) {
-  Survey& survey = round.survey;
-  if (first_batches_.size() > 2 * survey.size()) first_batches_.clear();  // mostly of removed partitions
-  std::vector<SurveyedPartition*> unfinished;
-  for (SurveyedPartition& partition : survey)
-    if (partition.applies_retention && (partition.policy.retention_ms >= 0 || partition.policy.retention_bytes >= 0))
-      unfinished.push_back(&partition);
-  Result<void> deleted = expire_once(unfinished, round, false);
-  while (deleted.has_value() && !unfinished.empty()) deleted = expire_once(unfinished, round, true);
-  note_ends(survey, round.now_ms);
-  for (const DeletionLog::Line& line : log_.take_lines(round.now_ms))
-    access_.host().report(line.is_warning ? CleanerHost::Severity::kWarning : CleanerHost::Severity::kInfo, line.text);
+Result<void> Retention::check(const CleanerRound& round) {
+  first_batches_.limit_to(round.survey.size());
+  waiting_.clear();
+  Checked checked;
+  for (SurveyedPartition& partition : round.survey) {
+    if (!partition.applies_retention || !partition.policy.retention.deletes()) continue;
+    const auto earlier = earlier_ends_.find(partition.id);
+    checked.push_back({&partition,
+                       {.step = step_at_check(partition, round.seen, round.plan),
+                        .earlier_end = earlier != earlier_ends_.end() ? earlier->second : partition.entry.start,
+                        .earlier_ms = earlier_ms_.value_or(0)}});
+  }
+  access_.begin_step();
+  const Result<void> deleted = expire(std::move(checked), round.now_ms);
+  note_ends(round.survey, round.now_ms);
   return deleted;
 }
 
-Result<void> Retention::expire_once(std::vector<SurveyedPartition*>& unfinished, const CleanerRound& round,
-                                    bool continues_step) {
+Result<void> Retention::step(std::int64_t now_ms) {
+  const auto end = std::next(waiting_.begin(), std::min<std::ptrdiff_t>(std::ssize(waiting_), kJointSearchesMax));
+  std::vector<std::pair<SurveyedPartition, Terms>> tasks(std::move_iterator(waiting_.begin()), std::move_iterator(end));
+  waiting_.erase(waiting_.begin(), end);
+  Checked checked;
+  TRY_DO(access_.visit_each(tasks.size(), [&](std::size_t index) {
+    auto& [partition, terms] = tasks[index];
+    if (!access_.is_current(partition)) return;
+    access_.refresh(partition);
+    checked.emplace_back(&partition, terms);
+  }));
+  return expire(std::move(checked), now_ms);
+}
+
+Result<void> Retention::expire(Checked checked, std::int64_t now_ms) {
+  Result<Checked> unfinished = std::move(checked);
+  while (unfinished.has_value() && !unfinished->empty()) unfinished = expire_once(*unfinished, now_ms);
+  for (const DeletionLog::Line& line : log_.take_lines(now_ms))
+    access_.host().report(line.is_warning ? CleanerHost::Severity::kWarning : CleanerHost::Severity::kInfo, line.text);
+  return unfinished.has_value() ? protocol::ok() : unfinished.error();
+}
+
+Result<Retention::Checked> Retention::expire_once(const Checked& checked, std::int64_t now_ms) {
   std::deque<Search> searches;
-  for (SurveyedPartition* const each : std::exchange(unfinished, {})) {
-    SurveyedPartition& partition = *each;
-    const auto earlier = earlier_ends_.find(partition.id);
-    const Offset earlier_end = earlier != earlier_ends_.end() ? earlier->second : partition.entry.start;
-    const RetentionStep step = continues_step ? RetentionStep{} : step_at_check(partition, round.seen, round.plan);
-    searches.push_back({partition, Expiry(partition, round.now_ms, step, earlier_end, earlier_ms_.value_or(0))});
-  }
-  for (auto next = searches.begin(); next != searches.end();) {
-    std::vector<Search*> active;
-    for (; next != searches.end() && active.size() < kJointSearchesMax; ++next) {
-      next->take_spans(round);
-      const Span* const first = find_first_batch(*next);
-      if (next->span != nullptr && (first == nullptr || next->expiry.is_due(*first))) active.push_back(&*next);
-    }
-    while (!active.empty()) {
-      TRY(active, advance(active, round));
+  for (const auto& [partition, terms] : checked)
+    searches.push_back(
+        {*partition, terms, Expiry(*partition, now_ms, terms.step, terms.earlier_end, terms.earlier_ms)});
+  TRY(const std::vector<Search*> due, find_due(searches));
+  auto next = due.begin();
+  while (next != due.end() && (next == due.begin() || !access_.step_is_over())) {
+    const auto end = std::next(next, std::min<std::ptrdiff_t>(due.end() - next, kJointSearchesMax));
+    for (std::vector<Search*> active(std::exchange(next, end), end); !active.empty();) {
+      TRY(active, advance(active));
     }
   }
+  for (Search& search : searches)
+    if (search.expiry.cut().offset > search.partition.entry.start) search.terms.step = {};  // the step has begun
   std::vector<const Search*> at_merged_span;
   for (const Search& search : searches) {
     const std::vector<Span>& spans = search.partition.spans;
     const Offset cut = search.expiry.cut().offset;
-    const auto next = std::ranges::upper_bound(spans, cut, {}, &Span::end);
-    if (cut > search.partition.entry.start && next != spans.end() && next->files > 1) at_merged_span.push_back(&search);
+    const auto later = std::ranges::upper_bound(spans, cut, {}, &Span::end);
+    if (cut > search.partition.entry.start && later != spans.end() && later->files > 1 && search.span == nullptr)
+      at_merged_span.push_back(&search);
   }
+  for (; next != due.end(); ++next) waiting_.emplace_back((*next)->partition, (*next)->terms);
   TRY_DO(delete_records(searches));
+  Checked unfinished;
   for (const Search* const search : at_merged_span)
-    if (search->partition.entry.start >= search->expiry.cut().offset) unfinished.push_back(&search->partition);
-  return protocol::ok();
+    if (search->partition.entry.start >= search->expiry.cut().offset)
+      unfinished.emplace_back(&search->partition, search->terms);
+  return unfinished;
 }
 
-Result<std::vector<Retention::Search*>> Retention::advance(const std::vector<Search*>& searches,
-                                                           const CleanerRound& round) {
+Result<std::vector<Retention::Search*>> Retention::find_due(std::deque<Search>& searches) {
+  const auto first_of = [this](const Search& search) {
+    return first_batches_.find(search.partition, search.expiry.cut().offset);
+  };
+  std::vector<Search*> unknown;
+  for (Search& search : searches) {
+    search.span = search.expiry.take_spans();
+    if (search.span != nullptr && first_of(search) == nullptr) unknown.push_back(&search);
+  }
+  TRY_DO(access_.visit_each(unknown.size(), [&](std::size_t index) {
+    const Search& search = *unknown[index];
+    if (access_.exists(search.partition))
+      first_batches_.recall(access_.store().layout(), search.partition, search.expiry.cut().offset, *search.span);
+  }));
+  std::vector<Search*> due;
+  for (Search& search : searches) {
+    const Span* const first = first_of(search);
+    if (first != nullptr && !search.expiry.is_due(*first)) search.span = nullptr;
+    if (search.span == nullptr) continue;
+    // An unknown batch may have been due since the start.
+    const std::int64_t late_ms = first != nullptr ? search.expiry.late_ms(*first) : measured_at_ms_;
+    search.lateness = static_cast<double>(late_ms) / static_cast<double>(search.partition.step().ms + 1);
+    due.push_back(&search);
+  }
+  std::ranges::stable_sort(due, std::greater(), &Search::lateness);
+  return due;
+}
+
+Result<std::vector<Retention::Search*>> Retention::advance(const std::vector<Search*>& searches) {
   TRY_DO(access_.visit_each(searches.size(), [&](std::size_t index) {
     searches[index]->index = access_.open_index(searches[index]->partition, *searches[index]->span);
   }));
@@ -215,26 +256,15 @@ Result<std::vector<Retention::Search*>> Retention::advance(const std::vector<Sea
 
   std::vector<Search*> continuing;
   for (Search* const search : searches) {
-    search->take_spans(round);
+    search->span = search->expiry.take_spans();
     if (search->span != nullptr) continuing.push_back(search);
   }
   return continuing;
 }
 
-const Span* Retention::find_first_batch(const Search& search) const {
-  const auto found = first_batches_.find(search.partition.id);
-  if (found == first_batches_.end()) return nullptr;
-  const FirstBatch& first = found->second;
-  const bool is_current = first.start == search.expiry.cut().offset &&
-                          first.generation == search.partition.entry.generation &&
-                          first.truncations == search.partition.truncations;
-  return is_current ? &first.batch : nullptr;
-}
-
 bool Retention::offer(Search& search, const Span& batch) {
   if (search.expiry.take_batch(batch)) return true;
-  const SurveyedPartition& partition = search.partition;
-  first_batches_[partition.id] = {search.expiry.cut().offset, partition.entry.generation, partition.truncations, batch};
+  first_batches_.note(search.partition, search.expiry.cut().offset, batch);
   return false;
 }
 
@@ -303,8 +333,13 @@ bool Retention::would_expire(const SurveyedPartition& partition, std::int64_t no
   if (partition.spans.empty()) return false;
   const Span& first = partition.spans.front();
   std::unique_ptr<SpanIndex> index;
-  if (access_.host().on_lane([&] { index = access_.open_index(partition, first); }).has_error() || index == nullptr)
-    return true;
+  const auto open = [&] {
+    if (access_.exists(partition)) first_batches_.recall(access_.store().layout(), partition, first.begin, first);
+    index = access_.open_index(partition, first);
+  };
+  if (access_.host().on_lane(open).has_error() || index == nullptr) return true;
+  const Span* const known = first_batches_.find(partition, first.begin);
+  if (known != nullptr && !Expiry(partition, now_ms).is_due(*known)) return false;
   bool is_due = false;
   const auto judge = [&](const Span& batch) {
     is_due = Expiry(partition, now_ms).is_due(batch);

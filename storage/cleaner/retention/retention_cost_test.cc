@@ -133,14 +133,14 @@ TEST_P(RetentionCost, CutsComeFromTheIndexes) {
     const std::int64_t batch_bytes = world.view(topic).size_bytes / batches;
 
     files.take_read_bytes();
-    policy(topic).retention_ms = kCheckMs + batches * 53 / 100 * kMinuteMs;
+    policy(topic).retention.ms = kCheckMs + batches * 53 / 100 * kMinuteMs;
     world.clean(kCheckMs);
     EXPECT_LT(files.take_read_bytes(), 600'000);
     expect_intact(topic, batches * 47 / 100);
 
     files.take_read_bytes();
-    policy(topic).retention_ms = -1;
-    policy(topic).retention_bytes = batches * 11 / 100 * batch_bytes - batch_bytes / 2;
+    policy(topic).retention.ms = -1;
+    policy(topic).retention.bytes = batches * 11 / 100 * batch_bytes - batch_bytes / 2;
     world.clean(kCheckMs);
     EXPECT_LT(files.take_read_bytes(), 250'000);
     const std::int64_t start = world.view(topic).start.value;
@@ -157,7 +157,7 @@ TEST_P(RetentionCost, AnIndexSkipsNeitherAYoungNorAnUndatedBatch) {
       const std::int64_t odd_age_ms = topic == 1 ? 0 : world.wall_ms + 1;
       append(topic, 1500, i == 450 ? odd_age_ms : 10 * kHourMs - i);
     }
-    policy(topic).retention_ms = kHourMs;
+    policy(topic).retention.ms = kHourMs;
     world.clean(kCheckMs, 2);
     expect_intact(topic, 450);
   }
@@ -169,7 +169,7 @@ TEST_P(RetentionCost, OneCheckContinuesPastAFileWhoseYoungestBatchIsDeleted) {
   for (int i = 0; i < 100; ++i) append(1, 30'000, i == 0 || i == 99 ? 0 : 10 * kHourMs);
   world.clean(0, 2);
   ASSERT_TRUE(world.store->trim(world.id(1), Offset{1}).has_value());
-  policy(1).retention_ms = kHourMs;
+  policy(1).retention.ms = kHourMs;
   world.clean(kCheckMs);
   expect_intact(1, 99);
 }
@@ -177,7 +177,7 @@ TEST_P(RetentionCost, OneCheckContinuesPastAFileWhoseYoungestBatchIsDeleted) {
 TEST_P(RetentionCost, ARestartReadsNoRecordsToLearnSizes) {
   constexpr int kTopics = 8;
   for (int topic = 1; topic <= kTopics; ++topic) {
-    create(topic, {.retention_ms = 1000 * kHourMs, .segment_ms = kHourMs});
+    create(topic, {.retention = {.ms = 1000 * kHourMs}, .segment_ms = kHourMs});
     for (int i = 0; i < 20; ++i) append(topic, 30'000, 100 * kHourMs, 10);
   }
   world.clean(0, 2);
@@ -219,7 +219,7 @@ TEST_P(SegmentErasure, ALoweredRetentionEmptiesLongSegmentsOnTimeAndCopiesThemOn
   for (std::int64_t i = 0; i < 2 * kHours; ++i) append(1, 3000, (2 * kHours - i) * kHourMs / 2);
   const std::int64_t written_ms = world.wall_ms;
   world.clean(0, 2);
-  policy(1).retention_ms = kKeptHours * kHourMs;
+  policy(1).retention.ms = kKeptHours * kHourMs;
   const auto first_younger_than = [&](std::int64_t age_ms) {
     return (world.wall_ms - age_ms - (written_ms - kHours * kHourMs) + kHourMs / 2 - 1) / (kHourMs / 2);
   };
@@ -272,7 +272,7 @@ TEST_P(SegmentErasure, CompactedRecordsLeaveAFileThatStillHoldsUncompactedOnes) 
 }
 
 TEST_P(SegmentErasure, APowerLossAtAnyCallLosesNothing) {
-  create(1, {.retention_ms = 100 * kHourMs});
+  create(1, {.retention = {.ms = 100 * kHourMs}});
   for (int i = 0; i < 6; ++i) append(1, 1000, (6 - i) * kHourMs);
   world.clean(0, 2);
   ASSERT_TRUE(world.store->trim(world.id(1), Offset{2}).has_value());
@@ -328,7 +328,7 @@ using RelocatedSegments = History;
 INSTANTIATE_TEST_SUITE_P(Homes, RelocatedSegments, testing::Values(Home::kRelocated), home_name);
 
 TEST_P(RelocatedSegments, RollByTimeSoThatSteadyRetentionCopiesNothingAgain) {
-  create(1, {.retention_ms = 6 * kHourMs, .segment_ms = kHourMs});
+  create(1, {.retention = {.ms = 6 * kHourMs}, .segment_ms = kHourMs});
   std::int64_t appended_bytes = 0;
   for (int check = 0; check < 12 * 12; ++check) {
     const std::int64_t before_bytes = world.view(1).size_bytes;

@@ -32,8 +32,8 @@ class RetentionSteps : public CleanedStoreTest {
 INSTANTIATE_TEST_SUITE_P(Layouts, RetentionSteps, testing::ValuesIn(kTestLayouts), layout_test_name);
 
 TEST_P(RetentionSteps, AreASixteenthOfRetentionMsOrHalfOfSegmentMsAlsoAcrossRestarts) {
-  world.create(1, {{.retention_ms = 1600}});
-  world.create(2, {{.retention_ms = 1600, .segment_ms = 100}});
+  world.create(1, {{.retention = {.ms = 1600}}});
+  world.create(2, {{.retention = {.ms = 1600}, .segment_ms = 100}});
   for (int i = 0; i < 30; ++i) {
     fill(1, 1, 3000);
     fill(2, 1, 3000, 10);
@@ -52,7 +52,7 @@ TEST_P(RetentionSteps, AreASixteenthOfRetentionMsOrHalfOfSegmentMsAlsoAcrossRest
 
 TEST_P(RetentionSteps, AreASixteenthOfRetentionBytesOrHalfOfSegmentBytes) {
   constexpr std::int64_t kBatchBytes = 80;
-  world.create(1, {{.retention_bytes = 48 * kBatchBytes}});
+  world.create(1, {{.retention = {.bytes = 48 * kBatchBytes}}});
   world.create(2, CleaningPolicy{});
   fill(1, 48, 10);
   EXPECT_EQ(run_hours(8), (Starts{4, 8}));
@@ -61,7 +61,7 @@ TEST_P(RetentionSteps, AreASixteenthOfRetentionBytesOrHalfOfSegmentBytes) {
 }
 
 TEST_P(RetentionSteps, ComeAtEveryCheckAboveEightyPercentOfTheDisk) {
-  world.create(1, {{.retention_ms = 1600}});
+  world.create(1, {{.retention = {.ms = 1600}}});
   fill(1, 10, 10, 10);
   ASSERT_TRUE(disk.open("other", {.mode = OpenMode::kCreate}).value()->write(0, Bytes(16U << 20)).has_value());
   disk.set_capacity(static_cast<std::uint64_t>(used_bytes() * 100 / 79));
@@ -75,8 +75,8 @@ TEST_P(RetentionSteps, ComeAtEveryCheckAboveEightyPercentOfTheDisk) {
 }
 
 TEST_P(RetentionSteps, AreNotShortenedByTheDeadlinesOfAnotherTopic) {
-  world.create(1, {{.retention_ms = 96 * kHourMs}});
-  world.create(2, {{.retention_ms = 96 * kHourMs, .segment_ms = 2 * kHourMs}});
+  world.create(1, {{.retention = {.ms = 96 * kHourMs}}});
+  world.create(2, {{.retention = {.ms = 96 * kHourMs}, .segment_ms = 2 * kHourMs}});
   run_hours(20);
   world.clean(76 * kHourMs);
   EXPECT_EQ(run_hours(14), (Starts{7, 14}));

@@ -20,7 +20,7 @@ using TopicRetention = CleanedStoreTest;
 INSTANTIATE_TEST_SUITE_P(Layouts, TopicRetention, testing::ValuesIn(kTestLayouts), layout_test_name);
 
 TEST_P(TopicRetention, DeletesExactlyTheExpiredBatchesAndEmptiesAnIdlePartition) {
-  world.create(1, {{.retention_ms = 300}});
+  world.create(1, {{.retention = {.ms = 300}}});
   world.create(2, std::nullopt);
   fill(2, 1, 10);
   fill(1, 100, 3000, 10);
@@ -40,7 +40,7 @@ TEST_P(TopicRetention, NeverKeepsLessThanRetentionBytes) {
   fill(1, 100, 3000);
   const std::int64_t batch_bytes = world.view(1).size_bytes / 100;
   for (const auto& [limit, start] : {std::pair{60 * batch_bytes + 1, 39}, {50 * batch_bytes, 50}, {1, 99}, {0, 100}}) {
-    world.policies[CleanedStore::topic_id(1)].retention_bytes = limit;
+    world.policies[CleanedStore::topic_id(1)].retention.bytes = limit;
     restart();
     world.clean();
     expect_contents(1, world.appended_from(1, start));
@@ -56,7 +56,7 @@ TEST_P(TopicRetention, SizeIsExactAfterDeleteRecordsInsideABatch) {
 }
 
 TEST_P(TopicRetention, StopsAtTheLastStableOffset) {
-  world.create(1, {{.retention_ms = 1}});
+  world.create(1, {{.retention = {.ms = 1}}});
   fill(1, 10, 10);
   world.stable_end = Offset{4};
   world.clean(1000);
@@ -64,7 +64,7 @@ TEST_P(TopicRetention, StopsAtTheLastStableOffset) {
 }
 
 TEST_P(TopicRetention, FutureAndMissingTimestampsAgeFromWhenTheyWereFirstSeen) {
-  for (const int topic : {1, 2}) world.create(topic, {{.retention_ms = 1000}});
+  for (const int topic : {1, 2}) world.create(topic, {{.retention = {.ms = 1000}}});
   world.append(1, {{"k", "v", world.wall_ms + kTenYearsMs}});
   world.append(2, {{"k", "v", -1}});
   world.clean();
@@ -92,7 +92,7 @@ TEST_P(TopicRetention, ASegmentWithFutureTimestampsIsShrunkAfterARestart) {
 
 TEST_P(TopicRetention, ClockJumpsWhileRunningDeleteNothing) {
   world.cleaner_settings.grace_ms = kHourMs;
-  for (const int topic : {1, 2}) world.create(topic, {{.retention_ms = kHourMs}});
+  for (const int topic : {1, 2}) world.create(topic, {{.retention = {.ms = kHourMs}}});
   fill(1, 3, 10);
   world.wall_ms += kTenYearsMs;
   world.clean(1000);
@@ -103,7 +103,7 @@ TEST_P(TopicRetention, ClockJumpsWhileRunningDeleteNothing) {
 }
 
 TEST_P(TopicRetention, AStartWithTheClockBehindDoesNotAgeRecords) {
-  world.create(1, {{.retention_ms = 2 * kHourMs}});
+  world.create(1, {{.retention = {.ms = 2 * kHourMs}}});
   fill(1, 3, 10);
   world.wall_ms -= 8 * kHourMs;
   restart();
@@ -120,7 +120,7 @@ TEST_P(TopicRetention, AStartWithTheClockBehindDoesNotAgeRecords) {
 
 TEST_P(TopicRetention, AClockJumpAcrossARestartStartsAGracePeriod) {
   world.cleaner_settings.grace_ms = kHourMs;
-  world.create(1, {{.retention_ms = kHourMs}});
+  world.create(1, {{.retention = {.ms = kHourMs}}});
   fill(1, 3, 10);
   world.wall_ms += kTenYearsMs;
   for (int i = 0; i < 2; ++i) {
@@ -136,7 +136,7 @@ TEST_P(TopicRetention, AClockJumpAcrossARestartStartsAGracePeriod) {
 TEST_P(TopicRetention, AGracePeriodDoesNotReportFreeingAFullDiskAsALoss) {
   world.cleaner_settings.grace_ms = kHourMs;
   for (const int topic : {1, 2}) {
-    world.create(topic, {{.retention_bytes = 0}});
+    world.create(topic, {{.retention = {.bytes = 0}}});
     fill(topic, 3, 10);
   }
   world.frees_full_disk.insert(CleanedStore::topic_id(2));
@@ -149,13 +149,13 @@ TEST_P(TopicRetention, AGracePeriodDoesNotReportFreeingAFullDiskAsALoss) {
 
 TEST_P(TopicRetention, AnUpgradeHoldsExistingTopicsUntilTheOperatorEndsIt) {
   world.cleaner_settings.grace_ms = kHourMs;
-  world.create(1, {{.retention_bytes = 0}});
+  world.create(1, {{.retention = {.bytes = 0}}});
   world.create(2, {{.compacts = true, .segment_ms = 1}});
   world.create(3, CleaningPolicy{});
   for (const int topic : {1, 2, 3}) fill(topic, 20, 10);
   ASSERT_TRUE(remove_tree(disk, std::string(kCleanerStatePath)).has_value());
   restart();
-  world.create(4, {{.retention_bytes = 0}});
+  world.create(4, {{.retention = {.bytes = 0}}});
   world.clean(1000);  // the first tick saves which topics are held
   fill(4, 3, 10);
   restart();
@@ -172,8 +172,8 @@ TEST_P(TopicRetention, AnUpgradeHoldsExistingTopicsUntilTheOperatorEndsIt) {
 }
 
 TEST_P(TopicRetention, LogsDeletionsWithOffsetsAndReasonAndMergesThoseOfAMinute) {
-  world.create(1, {{.retention_ms = 300}});
-  world.create(2, {{.retention_bytes = 1}});
+  world.create(1, {{.retention = {.ms = 300}}});
+  world.create(2, {{.retention = {.bytes = 1}}});
   fill(2, 5, 10);
   world.clean();
   fill(1, 10, 10, 10);
@@ -191,7 +191,7 @@ TEST_P(TopicRetention, LogsDeletionsWithOffsetsAndReasonAndMergesThoseOfAMinute)
 }
 
 TEST_P(TopicRetention, WarnsOfRecordsThatHadExpiredWhenTheyArrived) {
-  for (const int topic : {1, 2}) world.create(topic, {{.retention_ms = 24 * kHourMs}});
+  for (const int topic : {1, 2}) world.create(topic, {{.retention = {.ms = 24 * kHourMs}}});
   world.clean();
   world.append(1, {{"k", "backfill", world.wall_ms - 48 * kHourMs}});
   world.append(2, {{"k", "late", world.wall_ms - 23 * kHourMs}});
@@ -209,7 +209,7 @@ TEST(DeletionLog, BoundsItsLinesAndStarvesNoTopic) {
   std::set<std::string> lines;
   for (std::int64_t minute = 0; minute < 4; ++minute) {
     for (int topic = 0; topic < 100; ++topic) {
-      SurveyedPartition partition{.topic_name = "t" + std::to_string(topic), .policy = {.retention_ms = 1}};
+      SurveyedPartition partition{.topic_name = "t" + std::to_string(topic), .policy = {.retention = {.ms = 1}}};
       partition.entry.start = Offset{minute + 1};
       for (int queue = 0; queue < 40; ++queue) {
         partition.entry.key.queue = QueueId{queue};
@@ -229,7 +229,7 @@ TEST(DeletionLog, BoundsItsLinesAndStarvesNoTopic) {
 
 TEST(DeletionLog, MentionsLocalLimitsOnlyForTopicsThatHaveThem) {
   DeletionLog log;
-  SurveyedPartition partition{.topic_name = "scheduled", .policy = {.retention_ms = 7}};
+  SurveyedPartition partition{.topic_name = "scheduled", .policy = {.retention = {.ms = 7}}};
   partition.entry.start = Offset{3};
   partition.retained_from = Offset{3};
   log.note(partition, Offset{0}, 90, {.time = true});
@@ -250,7 +250,7 @@ TEST(DeletionLog, NamesAFullDiskInsteadOfTheSizeLimitThatFreesIt) {
   SurveyedPartition partition{.topic_name = "full",
                               .has_local_limits = true,
                               .frees_full_disk = true,
-                              .policy = {.retention_ms = 7, .retention_bytes = 0}};
+                              .policy = {.retention = {.ms = 7, .bytes = 0}}};
   partition.entry.start = Offset{3};
   log.note(partition, Offset{0}, 90, {.size = true});
   partition.topic_name = "both";
@@ -301,7 +301,7 @@ TEST_P(TopicRetention, DeletedRecordsThatCannotBeErasedAreOverdue) {
 
 TEST(SegmentBudget, KeepsFilesAndCatalogEntriesSmallAtFourThousandPartitions) {
   const SegmentBudget budget{.check_interval_ms = 300'000, .partitions = 4000};
-  const CleaningPolicy policy{.retention_ms = kHourMs * 24 * 28, .segment_ms = kHourMs};
+  const CleaningPolicy policy{.retention = {.ms = kHourMs * 24 * 28}, .segment_ms = kHourMs};
   EXPECT_EQ(budget.for_relocation(policy).span_ms, INT64_MAX);
   MemoryFileSystem disk;
   RelocatedFiles files(disk);
@@ -330,7 +330,7 @@ TEST(SegmentBudget, BoundsABackfillThatFollowsARecentRecord) {
                                                      .bytes = kRelocatedSegmentBytesMin,
                                                      .first_timestamp = 2000 * kHourMs}}}};
   RelocatedWriter writer(files, entry, INT32_MAX, 0,
-                         budget.for_relocation({.retention_ms = 4 * kHourMs, .segment_ms = kHourMs}));
+                         budget.for_relocation({.retention = {.ms = 4 * kHourMs}, .segment_ms = kHourMs}));
   protocol::Compressor compressor;
   for (std::int64_t offset = 1; offset < 1000; ++offset) {
     const protocol::NewRecord record{.timestamp = offset * kHourMs};

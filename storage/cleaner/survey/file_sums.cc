@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "storage/cleaner/limits.h"
+#include "storage/relocation/limits.h"
 #include "storage/relocation/slice_spans.h"
 
 namespace braid::storage {
@@ -13,9 +14,10 @@ namespace {
 struct FileTally {
   std::int64_t internal_spans = 0;
   std::int64_t cut_bytes = 0;  // deleted from the beginning of spans
-  // Merged spans add to these two at their first file, and subtract after their last.
+  // Spans add to these three at their first file, and subtract after their last.
   std::int64_t merged_step = 0;
   std::int64_t duplicate_step_bytes = 0;
+  std::int64_t small_batch_step_bytes = 0;
 };
 
 std::int64_t cut_bytes_of(const Span& span) {
@@ -34,6 +36,20 @@ void add_live_span(const Span& span, bool is_internal, FileSums& sums, FileTally
       std::max(sums.entry_bytes, bytes / std::max<std::int64_t>(span.framing_bytes / framing_bytes_of(1), 1));
   tally.internal_spans += is_internal ? 1 : 0;
   if (span.dead_bytes > 0) tally.cut_bytes += cut_bytes_of(span);
+}
+
+/// Divides the bytes evenly among the files of the span.
+void spread(std::int64_t bytes, std::pair<std::size_t, std::size_t> indexes, std::int64_t FileTally::* step,
+            std::vector<FileTally>& tallies) {
+  const auto [begin, end] = indexes;
+  if (begin == end) return;
+  const std::int64_t share_bytes = bytes / static_cast<std::int64_t>(end - begin);
+  tallies[begin].*step += share_bytes;
+  tallies[end].*step -= share_bytes;
+}
+
+std::int64_t small_batch_bytes_of(const Span& span) {
+  return span.bytes * framing_bytes_of(1) < span.framing_bytes * kScatteredRunBytes ? span.bytes : 0;
 }
 
 std::int64_t user_bytes_by_totals(const SharedFile& file, const FileSums& sums, const FileTally& tally) {
@@ -75,6 +91,8 @@ std::vector<FileSums> sum_by_file(const Survey& survey, std::span<const SharedFi
   for (const SurveyedPartition& partition : survey) {
     for (const Span& span : partition.spans) {
       const auto [begin, end] = file_indexes_of(span, files);
+      if (partition.policy.relocates_scattered)
+        spread(small_batch_bytes_of(span), {begin, end}, &FileTally::small_batch_step_bytes, tallies);
       if (span.files > 1) {
         has_merged = true;
         ++tallies[begin].merged_step;
@@ -84,18 +102,19 @@ std::vector<FileSums> sum_by_file(const Survey& survey, std::span<const SharedFi
       }
     }
     for (const Span& span : partition.duplicates) {
-      const auto [begin, end] = file_indexes_of(span, files);
-      if (begin == end) continue;
-      const std::int64_t share_bytes = (span.bytes + span.framing_bytes) / static_cast<std::int64_t>(end - begin);
-      tallies[begin].duplicate_step_bytes += share_bytes;
-      tallies[end].duplicate_step_bytes -= share_bytes;
+      const auto indexes = file_indexes_of(span, files);
+      spread(span.bytes + span.framing_bytes, indexes, &FileTally::duplicate_step_bytes, tallies);
+      spread(small_batch_bytes_of(span), indexes, &FileTally::small_batch_step_bytes, tallies);
     }
   }
   std::int64_t merged_spans = 0;
   std::int64_t duplicate_bytes = 0;
+  std::int64_t small_batch_bytes = 0;
   for (std::size_t index = 0; index < files.size(); ++index) {
     merged_spans += tallies[index].merged_step;
     duplicate_bytes += tallies[index].duplicate_step_bytes;
+    small_batch_bytes += tallies[index].small_batch_step_bytes;
+    sums[index].small_batch_bytes = small_batch_bytes;
     sums[index].is_merged = merged_spans > 0;
     sums[index].duplicate_bytes = duplicate_bytes;
     // Also for the listed files, so that listing a file does not change its size.

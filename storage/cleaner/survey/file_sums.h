@@ -21,11 +21,12 @@ ListedFiles choose_listed_files(std::span<const SharedFile> files, std::size_t p
 /// What a CommitLog file holds. The sizes include the entry headers.
 struct FileSums {
   std::int64_t user_bytes = 0;
-  std::int64_t internal_bytes = 0;   // of the partitions that are rewritten and never relocated
-  std::int64_t duplicate_bytes = 0;  // of live records that are served from segments
-  std::int64_t entry_bytes = 0;      // the greatest mean size of a partition's entries
-  std::int64_t framing_bytes = 0;    // the entry headers among user_bytes, not counting merged spans
-  bool is_merged = false;            // some of its live records may be in merged spans
+  std::int64_t internal_bytes = 0;     // of the partitions that are rewritten and never relocated
+  std::int64_t duplicate_bytes = 0;    // of live records that are served from segments
+  std::int64_t entry_bytes = 0;        // the greatest mean size of a partition's entries
+  std::int64_t framing_bytes = 0;      // the entry headers among user_bytes, not counting merged spans
+  std::int64_t small_batch_bytes = 0;  // live or duplicate, with relocates_scattered; without entry headers
+  bool is_merged = false;              // some of its live records may be in merged spans
 };
 
 /// One for each of the files. If the survey has merged spans, the live bytes of sealed files come from the store's own

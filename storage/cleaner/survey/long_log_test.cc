@@ -62,7 +62,7 @@ class LongLog {
       world.cleaner_settings.surveyed_spans_max = 4 * partitions;
     }
     EXPECT_TRUE(world.open().has_value());
-    for (int topic = 0; topic < partitions; ++topic) world.create(topic, CleaningPolicy{.retention_ms = kYearMs});
+    for (int topic = 0; topic < partitions; ++topic) world.create(topic, CleaningPolicy{.retention = {.ms = kYearMs}});
     const std::int64_t entry_bytes = (world.store->file_bytes() - kSuperblockBytes) / partitions / 8 * 8;
     batch_bytes = entry_bytes - kEntryHeaderBytes;
     for (std::int64_t file = 0; file < files; ++file) append_to_all();
@@ -149,9 +149,9 @@ class LongLogTest : public testing::Test {
 
 TEST_F(LongLogTest, OneRetentionCheckCutsExactlyAnywhereInIt) {
   for (int topic = 0; topic < 4; ++topic)
-    world_.policies[CleanedStore::topic_id(topic)].retention_ms = (5 + 45 * topic) * kMinuteMs;
+    world_.policies[CleanedStore::topic_id(topic)].retention.ms = (5 + 45 * topic) * kMinuteMs;
   for (int topic = 4; topic < 7; ++topic)
-    world_.policies[CleanedStore::topic_id(topic)].retention_bytes = 25 * topic * log_.batch_bytes;
+    world_.policies[CleanedStore::topic_id(topic)].retention.bytes = 25 * topic * log_.batch_bytes;
   world_.clean();
   for (int topic = 0; topic < 4; ++topic) log_.expect_log_start(topic, log_.files - 5 - 45 * topic);
   for (int topic = 4; topic < 7; ++topic) log_.expect_log_start(topic, log_.files - 25 * topic);

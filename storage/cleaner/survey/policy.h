@@ -5,10 +5,18 @@
 
 namespace braid::storage {
 
+/// What retention keeps of a partition. A negative limit is no limit, so the default keeps everything.
+struct RetentionLimits {
+  std::int64_t ms = -1;
+  std::int64_t bytes = -1;
+
+  bool deletes() const { return ms >= 0 || bytes >= 0; }
+  bool operator==(const RetentionLimits&) const = default;
+};
+
 /// A topic's cleaning settings. The defaults keep everything where it is. A negative limit is no limit.
 struct CleaningPolicy {
-  std::int64_t retention_ms = -1;
-  std::int64_t retention_bytes = -1;
+  RetentionLimits retention = {};
   std::int64_t relocate_after_ms = -1;
   bool relocates_scattered = false;  // commitlog.relocate=auto
 

@@ -19,7 +19,7 @@ constexpr RetentionStep retention_step(const CleaningPolicy& policy) {
   const auto step_of = [](std::int64_t limit, std::int64_t segment) {
     return std::max<std::int64_t>(std::min(limit / kStepsPerRetention, segment / 2), 0);
   };
-  return {step_of(policy.retention_ms, policy.segment_ms), step_of(policy.retention_bytes, policy.segment_bytes)};
+  return {step_of(policy.retention.ms, policy.segment_ms), step_of(policy.retention.bytes, policy.segment_bytes)};
 }
 
 /// How long a record may stay on the disk after its deletion, or INT64_MAX. segment.ms counts from the record's expiry,

@@ -23,7 +23,7 @@ struct SpaceReport {
     std::int64_t live_bytes = 0;                      // with entry headers
     std::map<std::string, std::int64_t> topics = {};  // live bytes by topic, unless the survey has merged spans
 
-    std::int64_t dead_bytes() const { return file.bytes > live_bytes ? file.bytes - live_bytes : 0; }
+    std::int64_t dead_bytes() const { return file.disk_bytes() > live_bytes ? file.disk_bytes() - live_bytes : 0; }
   };
 
   std::map<std::string, Topic> topics;

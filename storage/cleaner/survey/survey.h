@@ -37,7 +37,7 @@ struct SurveyedPartition {
   Offset undated_end = {};          // after the last batch without a timestamp that was appended since startup
   const AgeClock* clock = nullptr;  // the cleaner's; null stands for one that has never jumped
 
-  /// In a large survey, a partition that was never written also stands for the next such ones of its topic.
+  /// A partition that was never written also stands for the next such ones of its topic.
   std::int64_t represented = 1;
 
   // From ArrivalTimes.

@@ -11,6 +11,11 @@
 namespace braid::storage {
 namespace {
 
+/// The first bytes of an entry header hold its CRC, its size and its type.
+constexpr std::size_t kHeaderPrefixBytes = 16;
+/// The work can be interrupted whenever it has read this much.
+constexpr std::int64_t kReadBytesPerCheck = std::int64_t{2} << 20;
+
 /// Reads the entry headers of one file, without the payloads of large entries.
 class HeaderWindow {
  public:
@@ -24,11 +29,14 @@ class HeaderWindow {
       window_.resize(kScanWindowBytesMin);
       TRY(const std::size_t count, file_.read(place, window_));
       window_.resize(count);
+      read_bytes += static_cast<std::int64_t>(count);
     }
     const ReadHeader read = read_header(ByteView(window_).subspan(place - window_at_), seed_, position);
     const bool is_entry = read.fault == HeaderFault::kNone && read.header.type != EntryType::kFiller;
     return is_entry ? std::optional(read.header) : std::nullopt;
   }
+
+  std::int64_t read_bytes = 0;
 
  private:
   File& file_;
@@ -40,21 +48,22 @@ class HeaderWindow {
 
 }  // namespace
 
-// The last deleted batch stays, because a replay takes the partition's end and leader epoch from it, and accepts
-// producer state only up to that end.
-DeadEntries::DeadEntries(const ShardState& state, std::uint32_t seed, std::set<LogPosition> replay_starts)
-    : seed_(seed), replay_starts_(std::move(replay_starts)) {
+DeadEntries::DeadEntries(LogFiles& files, const ShardState& state, std::uint32_t seed,
+                         std::set<LogPosition> replay_starts)
+    : files_(files), seed_(seed), replay_starts_(std::move(replay_starts)) {
+  starts_.reserve(state.partitions().size());
   for (const auto& [id, partition] : state.partitions()) {
-    const Offset start = partition.start.decided();
-    kept_from_[{partition.identity->topic, partition.identity->queue}] =
-        partition.kept().empty() ? start : std::min(start, partition.kept_as_of);
+    // The last batch of an emptied partition stays, because a replay takes the leader epoch from it.
+    const Offset start = std::min(partition.start.decided(), Offset{partition.queue.end().value - 1});
+    starts_.push_back({{partition.identity->topic, partition.identity->queue}, start});
   }
 }
 
 bool DeadEntries::is_dead(const EntryHeader& header) const {
   if (header.type != EntryType::kBatch) return header.type == EntryType::kSyncMark;
-  const auto kept_from = kept_from_.find({header.topic, header.queue});
-  return kept_from == kept_from_.end() || header.base.value + header.count < kept_from->second.value;
+  const std::pair key(header.topic, header.queue);
+  const auto start = std::ranges::lower_bound(starts_, key, {}, &Start::first);
+  return start == starts_.end() || start->first != key || header.base.value + header.count <= start->second.value;
 }
 
 /// `run` is the header of the first entry, with the size of all.
@@ -62,6 +71,11 @@ Result<void> DeadEntries::replace(HolePuncher& puncher, LogPosition file, const 
   const FileRange payload{static_cast<std::uint64_t>(run.position.value - file.value + kEntryHeaderBytes),
                           static_cast<std::uint64_t>(run.size_bytes - kEntryHeaderBytes)};
   if (!puncher.has_hole(payload)) return protocol::ok();
+  if (!HolePuncher::is_atomic({static_cast<std::uint64_t>(run.position.value), kEntryHeaderBytes})) {
+    EntryHeader retyped = run;  // a sync mark uses none of the other fields
+    retyped.type = EntryType::kSyncMark;
+    return puncher.replace(encode(retyped, seed_), payload, kEntryHeaderBytes - kHeaderPrefixBytes);
+  }
   EntryHeader mark{.size_bytes = run.size_bytes,
                    .type = EntryType::kSyncMark,
                    .position = run.position,
@@ -72,15 +86,17 @@ Result<void> DeadEntries::replace(HolePuncher& puncher, LogPosition file, const 
   return puncher.replace(encode(mark, seed_), payload);
 }
 
-Result<PunchOutcome> DeadEntries::punch(LogFiles& files, LogPosition file, LentBytes lent,
-                                        const std::function<Result<void>()>& proceed) const {
-  TRY(const std::unique_ptr<File> opened, files.open(log_file_path(file), {.mode = OpenMode::kWrite}));
-  TRY(std::optional<HolePuncher> puncher, HolePuncher::begin(files, log_file_path(file), *opened, lent));
-  if (!puncher) return PunchOutcome::kPostponed;
+Result<DeadEntries::Progress> DeadEntries::punch(LogPosition file, LogPosition from, LentBytes lent,
+                                                 const Proceed& proceed) {
+  if (!std::ranges::is_sorted(starts_)) std::ranges::sort(starts_);
+  TRY(const std::unique_ptr<File> opened, files_.open(log_file_path(file), {.mode = OpenMode::kWrite}));
+  TRY(std::optional<HolePuncher> puncher, HolePuncher::begin(files_, log_file_path(file), *opened, lent));
+  if (!puncher) return Progress{PunchOutcome::kPostponed};
   HeaderWindow headers(*opened, file, seed_);
   std::optional<EntryHeader> run;
-  LogPosition finished = file;
-  for (LogPosition at{file.value + kSuperblockBytes};;) {
+  bool is_interrupted = false;
+  LogPosition finished = from;
+  for (LogPosition at = std::max(from, LogPosition{file.value + kSuperblockBytes});;) {
     TRY(const std::optional<EntryHeader> header, headers.at(at));
     const bool is_deleted = header && is_dead(*header);
     if (run && is_deleted && !replay_starts_.contains(at) &&
@@ -88,16 +104,17 @@ Result<PunchOutcome> DeadEntries::punch(LogFiles& files, LogPosition file, LentB
       run->size_bytes += header->size_bytes;
     } else {
       if (run) TRY_DO(replace(*puncher, file, *run));
+      if (!header || is_interrupted || at.value - finished.value >= kPlaceholderBytesMax) {
+        TRY_DO(puncher->finish());
+        if (!header || is_interrupted) return Progress{puncher->outcome(), header ? std::optional(at) : std::nullopt};
+        finished = at;
+      }
       const bool begins_run =
-          is_deleted && HolePuncher::is_atomic({static_cast<std::uint64_t>(at.value), kEntryHeaderBytes});
+          is_deleted && HolePuncher::is_atomic({static_cast<std::uint64_t>(at.value), kHeaderPrefixBytes});
       run = begins_run ? header : std::nullopt;
     }
-    if (!header || at.value - finished.value >= kPlaceholderBytesMax) {
-      TRY_DO(puncher->finish());
-      if (!header) return puncher->outcome();
-      TRY_DO(proceed());
-      finished = at;
-    }
+    if (headers.read_bytes >= kReadBytesPerCheck && !proceed(std::exchange(headers.read_bytes, 0)))
+      is_interrupted = true;
     at = header->end();
   }
 }

@@ -188,10 +188,12 @@ Result<ReadBatches> LogReader::finish(const ReadPlan& plan, const Selection& sel
                                                 : Offset{protocol::RecordBatch(found.batches.back()).next_offset()};
     planned.identity->read_hints.note(plan.request.from, next, selection.following);
   }
-  if (!found.batches.empty() || !(selection.error || collector.failed())) return found;
-  // Trimmed since it was planned: the files that it needs may be gone, and nothing is damaged.
-  if (plan.request.from.value < planned.identity->start.load())
-    return make_error_code(StorageErrc::offset_out_of_range);
+  // Trimmed since it was planned: the files that it needs may be gone, and nothing is damaged. A punch that began
+  // before the mapped batches were lent would not spare them.
+  const bool is_trimmed = plan.request.from.value < planned.identity->start.load();
+  const bool is_read = !found.batches.empty() || !(selection.error || collector.failed());
+  if (is_read && (!is_trimmed || found.files.empty())) return found;
+  if (is_trimmed) return make_error_code(StorageErrc::offset_out_of_range);
   return selection.error ? selection.error : make_error_code(StorageErrc::corrupt);
 }
 

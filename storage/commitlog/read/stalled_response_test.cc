@@ -5,6 +5,7 @@
 #include <string>
 
 #include "storage/env/mapping_cache.h"
+#include "storage/errors.h"
 #include "storage/testing/test_store.h"
 
 namespace braid::storage::stalled_response_test {
@@ -66,6 +67,15 @@ TEST_F(StalledResponse, KeepsItsFileFromBeingRecycledByALaterStore) {
   EXPECT_FALSE(store_.files().open(log_file_path(LogPosition{0}), {}).has_value());
   EXPECT_TRUE(may_send(response_.batches.back()));
   EXPECT_TRUE(response_bytes() == original_);
+}
+
+// A punch that has begun in between has not seen the loan.
+TEST_F(StalledResponse, IsNotMadeOfMappedBatchesThatWereTrimmedAfterItsPlan) {
+  const PartitionId first = store_.named("first");
+  ReadPlan plan = *store_.store().plan_read(first, {Offset{0}, Offset{100}, 1 << 20});
+  plan.mappings = &mappings_;
+  store_.trim(first, Offset{50});
+  EXPECT_EQ(store_.store().read(plan).error(), make_error_code(StorageErrc::offset_out_of_range));
 }
 
 TEST_F(StalledResponse, LosesOnlyTheEntriesThatALaterRecoveryDrops) {

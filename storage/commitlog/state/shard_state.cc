@@ -67,8 +67,10 @@ void ShardState::apply(const EntryHeader& header, ByteView payload, std::span<co
       return apply_snapshot(header, payload);
     case EntryType::kFileFreed:
       return free_file(LogPosition{header.base.value});
-    case EntryType::kFiller:
     case EntryType::kSyncMark:
+      has_met_placeholder_ = has_met_placeholder_ || header.size_bytes > kEntryHeaderBytes;
+      return;
+    case EntryType::kFiller:
       return;
   }
 }
@@ -221,7 +223,11 @@ void ShardState::erase(PartitionId id, LogPosition entry_end) {
 
 void ShardState::apply_start_moved(const EntryHeader& header, ByteView payload, LogPosition synced) {
   ShardPartition& of = spoken_of(header);
-  if (const auto kept = decode_kept_state(payload); kept && kept->as_of <= of.queue.end()) {
+  const auto kept = decode_kept_state(payload);
+  // The batches that the state covers may have become placeholders.
+  if (kept && has_met_placeholder_ && kept->as_of > of.queue.end() && kept->as_of.value <= kQueueOffsetEnd)
+    of.queue.append_lost(kept->as_of.value - of.queue.end().value);
+  if (kept && kept->as_of <= of.queue.end()) {
     of.kept_as_of = kept->as_of;
     of.keep(kept->state);
   }

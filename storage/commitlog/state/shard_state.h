@@ -127,6 +127,7 @@ class ShardState {
   FileDrops drops_;
   std::uint32_t incarnation_ = 0;
   std::int64_t append_time_ = 0;
+  bool has_met_placeholder_ = false;  // only a replay can
 
   /// A snapshot as far as it came.
   struct Listing {

@@ -1,5 +1,5 @@
 // A full disk whose deleted records a real socket still holds.
-#include "storage/cleaner/erasure/punching.h"
+#include "storage/cleaner/erasure/segment_punching.h"
 
 #include <gtest/gtest.h>
 #include <sys/sendfile.h>
@@ -44,14 +44,14 @@ TEST(PunchingJob, SaysThatItIsLateAndFreesTheRestOnceTheSocketIsClosed) {
 
   StoreAccess access(*world.store, world, world);
   const Survey survey = access.survey({}, {}).value();
-  PunchingJob job(access);
-  for (int round = 0; round < 3; ++round) ASSERT_TRUE(job.run(survey, {}, true, {}).has_value());
+  SegmentPunchingJob job(access);
+  for (int round = 0; round < 3; ++round) ASSERT_TRUE(job.run(survey, true).has_value());
   EXPECT_GT(file->allocated_bytes().value(), 1'000'000U);
   EXPECT_TRUE(world.messages.starts_with("freeing the deleted records in " + path + " is late")) << world.messages;
   EXPECT_EQ(world.messages.find('\n') + 1, world.messages.size()) << "it is logged once";
 
   receiver = Descriptor();
-  ASSERT_TRUE(job.run(survey, {}, true, {}).has_value());
+  ASSERT_TRUE(job.run(survey, true).has_value());
   EXPECT_LT(file->allocated_bytes().value(), 300'000U);
   EXPECT_TRUE(world.consume(0) == world.appended_from(0, 8));
 }
