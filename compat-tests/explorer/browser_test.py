@@ -4,7 +4,6 @@ import contextlib
 import json
 import os
 import pathlib
-import random
 import shutil
 import sys
 import tempfile
@@ -21,6 +20,7 @@ from harness.telemetry_calls import Instance, counter, gauge, payload, subscribe
 from harness.tiered_topics import TIERED, await_remote_only, tiering_settings
 from harness.transaction_calls import GROUP, Session
 from harness.wire import Client
+from shop import SHOP, fill_hybrid_shop, fill_shop
 
 NOT_RUN = 77
 try:
@@ -34,29 +34,6 @@ except ImportError:
     sys.exit(NOT_RUN)
 
 MARKUP = '<b id="parsed">"bold" & more?#</b>'
-SHOP = {"orders": 3, "payments": 2, "clicks": 2, "shipments": 1}
-
-
-def fill_shop(broker):
-    for topic, count in SHOP.items():
-        broker.create(topic, count, {"tag.header": "kind", "index.enable": "true"} if topic == "orders" else {})
-    trade(broker, 240)
-
-
-def fill_hybrid_shop(broker):
-    """The older batches are in segments, and the newer ones only in the CommitLog."""
-    fill_shop(broker)
-    broker.relocate(*SHOP)
-    trade(broker, 72)
-
-
-def trade(broker, batches):
-    dice = random.Random(1)
-    for n in range(batches):
-        topic = dice.choices(list(SHOP), list(SHOP.values()))[0]
-        records = [(b"customer-%d" % dice.randrange(20), json.dumps({"id": n, "cents": dice.randrange(9999)}).encode(), dice.choice((b"new", b"paid")))
-                   for _ in range(dice.choice((1, 2, 4, 9)))]
-        broker.produce(topic, dice.randrange(SHOP[topic]), batch(records, NOW - 240_000 + 1000 * n))
 
 
 class Pages(unittest.TestCase):
