@@ -117,10 +117,8 @@ Result<void> ConsumeQueueFiles::write(const QueueName& name, const QueueWrite& u
 Result<void> ConsumeQueueFiles::write_copy(const QueueName& name, const QueueWrite& units) {
   const std::int64_t file_number = place_of(units.first.value).file_number;
   check(units.first < units.end && units.end <= file_end(file_number), "a copy is one file");
-  // A later write() must sync the id and the directories that are made here.
+  // A later write() must sync the directories that are made here. After remove_topic(), it syncs the id too.
   files_.distrust(queue_directory(name));
-  tracked_topics_.erase(std::string(name.topic));
-  owned_topic_.clear();
   TRY(const std::optional<TopicId> owner, topics_.id_of(name.topic));
   if (owner != name.topic_id) {
     TRY_DO(remove_topic(name.topic));
