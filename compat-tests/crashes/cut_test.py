@@ -6,14 +6,15 @@ fdatasync of the log, because direct writes reach the image without one; sync_or
 Exit code 77, not run: where images can't be mounted.
 """
 
-import contextlib
 import os
 import pathlib
 import shutil
 import subprocess
 import sys
 import tempfile
+import unittest
 
+from harness.disks import mounted
 from harness.server_process import pause_process
 from judge import FULL, Load, check, missing, new_random
 
@@ -22,22 +23,6 @@ SECONDS_MAX = 2.0 if FULL else 0.8
 IMAGE_BYTES = 192 << 20
 NOT_RUN = 77
 CONTROLS_MAX = 10
-
-
-class CantMount(Exception):
-    pass
-
-
-@contextlib.contextmanager
-def mounted(image, place, options="loop"):
-    place.mkdir(exist_ok=True)
-    done = subprocess.run(["mount", "-o", options, image, place], capture_output=True, text=True, check=False)
-    if done.returncode != 0:
-        raise CantMount(done.stderr.strip())
-    try:
-        yield place
-    finally:
-        subprocess.run(["umount", place], check=True)
 
 
 def cut_once(folder, chance, mode, journal, seconds_max=SECONDS_MAX):
@@ -93,7 +78,7 @@ def main():
             if not loses_the_page_cache(folder, chance):
                 print("the control lost nothing: copying the image does not drop the page cache")
                 return 1
-        except CantMount as why:
+        except unittest.SkipTest as why:
             print(f"not run: {why}")
             return NOT_RUN
     print(f"{CUTS} cuts, {acknowledgements} acknowledgements, nothing lost")

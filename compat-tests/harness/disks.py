@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import tempfile
 import unittest
+from collections.abc import Iterator
 
 from harness.records_on_the_wire import produce, record_batch
 
@@ -26,6 +27,19 @@ def small_disk(size_mib):
             yield pathlib.Path(place)
         finally:
             subprocess.run(["umount", place], check=True)
+
+
+@contextlib.contextmanager
+def mounted(image: pathlib.Path, place: pathlib.Path, options: str = "loop") -> Iterator[pathlib.Path]:
+    """Mounts the image of a file system, or skips the test."""
+    place.mkdir(exist_ok=True)
+    done = subprocess.run(["mount", "-o", options, image, place], capture_output=True, text=True, check=False)
+    if done.returncode != 0:
+        raise unittest.SkipTest(done.stderr.strip())
+    try:
+        yield place
+    finally:
+        subprocess.run(["umount", place], check=True)
 
 
 def fill(path):
