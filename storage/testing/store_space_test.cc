@@ -110,12 +110,13 @@ TEST_F(StoreSpace, ADeletionThatFindsNoBlockWaitsForThoseOfTheCheckpoints) {
 }
 
 TEST_F(StoreSpace, ARollOnAFullDiskDoesNotStrandTheBlocksOfTheSnapshot) {
-  write(290);
+  while (end().value < 2 * store_.store().file_bytes()) write(1);
   ASSERT_TRUE(remove_checkpoints(store_.files()).has_value());
   const DiskSpace space = *store_.files().space();
   store_.files().set_capacity(space.total_bytes - space.available_bytes + 16 * 1024);  // one piece of the next file
   store_.store().background().roll();
   store_.settle(now_ms_);
+  ASSERT_GT(end().value, 3 * store_.store().file_bytes());
   delete_records();
   pass_time(6);
   EXPECT_FALSE(exists(log_file_path(LogPosition{0})));

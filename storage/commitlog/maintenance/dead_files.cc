@@ -1,7 +1,6 @@
 #include "storage/commitlog/maintenance/dead_files.h"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 #include "storage/commitlog/maintenance/file_end.h"
@@ -58,6 +57,20 @@ void DeadFiles::measure_snapshot() {
   blocks_.keep_back(snapshot_bytes_ + (is_seldom_measured ? snapshot_bytes_ / 8 : 0));
 }
 
+// A visit to every partition is avoided while the same files are waiting, unless the snapshot's size could free them.
+void DeadFiles::look() {
+  look_ = false;
+  const std::set<LogPosition> found = find_new();
+  dying_.insert(dying_.end(), found.begin(), found.end());
+  std::ranges::sort(dying_);
+  if (dying_.empty()) {
+    is_hurried_ = false;
+  } else if (!found.empty() || blocks_.refuses_records() ||
+             shard_.state.partitions().size() < measured_partitions_ / 8 * 7) {
+    measure_snapshot();
+  }
+}
+
 bool DeadFiles::pays_to_free() const {
   const std::int64_t paying_bytes = kDeadBytesPerSnapshotByte * snapshot_bytes_;
   if (std::ssize(dying_) > kWaitingDeadFilesMax + paying_bytes / blocks_.file_bytes()) return true;
@@ -72,14 +85,7 @@ void DeadFiles::step(LogPosition checkpointed) {
   if (freeing_ != Freeing::kNone && shard_.progress.synced() < step_position_) return;
   switch (freeing_) {
     case Freeing::kNone: {
-      if (look_ && shard_.progress.synced() >= died_position_) {
-        look_ = false;
-        dying_ = find();
-        std::erase_if(disk_bytes_,
-                      [this](const auto& each) { return !std::ranges::binary_search(dying_, each.first); });
-        if (dying_.empty()) is_hurried_ = false;
-        if (!dying_.empty()) measure_snapshot();
-      }
+      if (look_ && shard_.progress.synced() >= died_position_) look();
       const bool is_hurried = is_hurried_ && !look_;
       if (dying_.empty() || (!is_hurried && !pays_to_free())) return;
       // A snapshot that stopped halfway would have taken the blocks of the deletions that could make it smaller.
@@ -123,13 +129,14 @@ void DeadFiles::step(LogPosition checkpointed) {
   }
 }
 
-std::vector<LogPosition> DeadFiles::find() const {
+std::set<LogPosition> DeadFiles::find_new() const {
   const LogGeometry& geometry = shard_.geometry;
   const LogPosition synced = shard_.progress.synced();
   const LogPosition active = geometry.file_of(shard_.tail.end());
   std::set<LogPosition> dead;
   for (const LogPosition file : shard_.state.files())
-    if (file < active && geometry.next_file(file) <= synced && shard_.state.living_in(file).slices == 0)
+    if (file < active && geometry.next_file(file) <= synced && shard_.state.living_in(file).slices == 0 &&
+        !std::ranges::binary_search(dying_, file))
       dead.insert(dead.end(), file);
   for (const auto& [id, partition] : shard_.state.partitions()) {
     if (dead.empty()) break;
@@ -142,7 +149,7 @@ std::vector<LogPosition> DeadFiles::find() const {
       std::erase_if(dead, [&](LogPosition file) { return file >= living.front().file && slices.in(file); });
     }
   }
-  return {dead.begin(), dead.end()};
+  return dead;
 }
 
 std::unique_ptr<StoreChore> DeadFiles::measure_chore() {

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "storage/commitlog/maintenance/block_supply.h"
@@ -50,7 +51,9 @@ class DeadFiles {
   /// What was done last.
   enum class Freeing { kNone, kFound, kSnapshot, kFreed, kCheckpoint };
 
-  std::vector<LogPosition> find() const;
+  void look();
+  /// The dead files that are not in dying_ yet.
+  std::set<LogPosition> find_new() const;
   /// On a full disk nothing goes unless there is room for a snapshot first.
   void keep_room();
   void measure_snapshot();
