@@ -142,7 +142,6 @@ class CleaningAudit {
 /// snapshot and one in the relocation catalog. Each of its segments has a last block that is partly filled, which may
 /// also hold its few deleted records.
 std::int64_t quiet_allowance_bytes(SimulatedSite& site, const std::string& directory, std::int64_t count) {
-  constexpr std::int64_t kStateBytesPerPartition = 512;
   constexpr std::int64_t kBlockBytes = 4096;
   if (count == 0) return 0;
   const storage::TopicId topic = site.broker.node()->metadata.image()->find(kQuietTopic)->id;
@@ -152,7 +151,7 @@ std::int64_t quiet_allowance_bytes(SimulatedSite& site, const std::string& direc
     const bool is_quiet = path.starts_with(kQuietTopic) || path.starts_with(relocated.substr(0, relocated.rfind('-')));
     if (is_quiet && path.ends_with(".log")) ++segments;
   });
-  return segments * kBlockBytes + (site.scenario.layout == "commitlog" ? count * kStateBytesPerPartition : 0);
+  return segments * kBlockBytes + (site.scenario.layout == "commitlog" ? count * kStateBytesPerQuietPartition : 0);
 }
 
 /// Describes a directory whose log files and segments take more than its live records allow, if there is one.
@@ -160,8 +159,11 @@ std::string find_excess_space(SimulatedSite& site) {
   constexpr std::int64_t kDeletedBytesPerPartition = 1 << 20;  // the head of its oldest segment
   constexpr std::int64_t kFittedFileBytes = 4 << 20;
   const SiteScenario& scenario = site.scenario;
+  // A file that is fitted to the volume grows by the space that it keeps for a snapshot.
   const std::int64_t file_bytes =
-      std::cmp_less(scenario.file_bytes, scenario.volume_bytes) ? scenario.file_bytes : kFittedFileBytes;
+      std::cmp_less(scenario.file_bytes, scenario.volume_bytes)
+          ? scenario.file_bytes
+          : kFittedFileBytes + scenario.quiet_partition_count * kStateBytesPerQuietPartition / 2;
   for (const auto& [directory, use] : site.admin.describe_directories()) {
     std::int64_t bytes = 0;
     const storage::LogPosition end = store_at_path(site, directory).appended_end();
@@ -209,6 +211,8 @@ void audit_cleaning(SimulatedSite& site) {
   load.reset();
 
   if (site.history.serial_at_last_loss() > 0) return;  // copies that are set aside take space too
+  // Only holes can free a file whose partitions cost more space to move than it takes, and holes wait for responses.
+  if (!site.quiet_partitions.empty()) site.consumer.release_stalled();
   count_event("checks of the space bound");
   const auto is_within_bound = [&] {
     if (find_excess_space(site).empty()) return true;
@@ -221,8 +225,9 @@ void audit_cleaning(SimulatedSite& site) {
 
 void audit_idleness(SimulatedSite& site) {
   constexpr std::chrono::seconds kSilence{65};  // longer than the interval of any periodic write but the clock's
+  // The coordinators trim their logs after five minutes, and erasure may have a segment to copy for each partition.
   const protocol::Instant deadline =
-      virtual_now() + 4 * kSilence + std::chrono::milliseconds(2 * site.scenario.moving_ms);
+      virtual_now() + std::chrono::minutes(10) + std::chrono::milliseconds(30) * site.scenario.quiet_partition_count;
   std::map<std::string, std::uint64_t> write_counts;
   count_event("checks that an idle broker stops writing");
   for (protocol::Instant written_at = virtual_now(); virtual_now() - written_at < kSilence;) {

@@ -187,10 +187,16 @@ class DirectorySimulation {
         if (tracked == nullptr || tracked->segment_bytes == 0 || tracked->entry->boundary <= mark) continue;
         mark = tracked->entry->boundary;
         count_event("automatic relocations", partition->topic().name);
-        if (!site_.scenario.relocates_scattered)
+        if (!site_.scenario.relocates_scattered && !may_erase())
           report_violation("commitlog.relocate=space leaves the active file alone", partition->topic().name);
       }
     }
+  }
+
+  /// Erasure also moves records out of the active file, which it rolls at the same time.
+  bool may_erase() const {
+    const std::int64_t elapsed_ms = virtual_wall_now().milliseconds - began_ms_;
+    return site_.history.has_segment_ms_within(elapsed_ms + kSimulatedSegmentMs.back() + site_.scenario.moving_ms);
   }
 
   void await_directories() {
@@ -297,6 +303,7 @@ class DirectorySimulation {
 
   SimulatedSite site_;
   DirectoryFaults faults_{site_};
+  const std::int64_t began_ms_ = virtual_wall_now().milliseconds;
   std::size_t journal_begin_ = 0;  // of the current episode
 };
 

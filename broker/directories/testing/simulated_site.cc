@@ -14,16 +14,18 @@ namespace {
 constexpr std::int64_t kDefaultBytes = 1 << 30;  // which the broker fits to the volume
 
 /// Configures the site as an operator with that many partitions would have to.
-void fit_to_quiet_partitions(SiteScenario& scenario, std::int32_t count) {
+void fit_to_quiet_partitions(SiteScenario& scenario, std::int32_t count, storage::SplitMix& random) {
   const bool shares_files = scenario.layout == "commitlog";
   scenario.quiet_partition_count = count;
   scenario.sync_latency_max = std::chrono::microseconds(1400);  // the mean is that of the benchmark volume
   if (shares_files) scenario.moving_ms = std::int64_t{10} * count;
-  scenario.volume_bytes += static_cast<std::uint64_t>(count) * (shares_files ? 8 << 10 : 20 << 10);
-  // On a full disk, a snapshot must fit into a quarter of commitlog.file.bytes. Elsewhere it may span a few files.
-  const std::int64_t snapshot_bytes = std::int64_t{512} * count;
+  // Erasure must move all of them. On the other small volumes, that does not fit, and only holes free the shared files.
+  scenario.has_room_to_erase = !shares_files || !scenario.has_small_volumes || random.chance(1, 2);
+  scenario.volume_bytes += static_cast<std::uint64_t>(count) * (scenario.has_room_to_erase ? 24 << 10 : 6 << 10);
+  // On a full disk, a snapshot must fit into a quarter of commitlog.file.bytes. Elsewhere one file is enough.
+  const std::int64_t snapshot_bytes = kStateBytesPerQuietPartition * count;
   if (scenario.has_small_volumes && scenario.file_bytes < 4 * snapshot_bytes) scenario.file_bytes = kDefaultBytes;
-  while (scenario.file_bytes < snapshot_bytes / 4) scenario.file_bytes *= 2;
+  while (scenario.file_bytes < snapshot_bytes) scenario.file_bytes *= 2;
 }
 
 }  // namespace
@@ -46,7 +48,7 @@ SiteScenario SiteScenario::draw(std::string layout, std::int32_t quiet_partition
   if (stalls_often) drawn.stall_timeout_ms = 30'000;
   drawn.stalls_per_episode = stalls_often ? 5 : random.below(2);
   drawn.uses_zero_copy = !drawn.has_small_volumes || random.chance(1, 2);
-  if (quiet_partition_count > 0) fit_to_quiet_partitions(drawn, quiet_partition_count);
+  if (quiet_partition_count > 0) fit_to_quiet_partitions(drawn, quiet_partition_count, random);
   return drawn;
 }
 
@@ -97,8 +99,9 @@ void SimulatedSite::start_broker(const std::string& lost) {
 }
 
 void SimulatedSite::add_topic(std::int32_t partition_count) {
-  admin.add_topic(partition_count,
-                  scenario.cleans_topics ? TopicPolicy::draw(random, scenario.moving_ms) : TopicPolicy());
+  TopicPolicy policy = scenario.cleans_topics ? TopicPolicy::draw(random, scenario.moving_ms) : TopicPolicy();
+  if (!scenario.has_room_to_erase) policy.segment_ms = TopicPolicy().segment_ms;
+  admin.add_topic(partition_count, policy);
 }
 
 void SimulatedSite::pause(std::chrono::milliseconds duration_max) {

@@ -22,6 +22,8 @@ inline constexpr std::chrono::seconds kRecoveryPatience{90};
 
 /// The topic of the quiet partitions.
 inline constexpr const char* kQuietTopic = "quiet";
+/// About what each takes in a snapshot, with its producers.
+inline constexpr std::int64_t kStateBytesPerQuietPartition = 512;
 
 /// What a seed decides for its whole run.
 struct SiteScenario {
@@ -42,7 +44,8 @@ struct SiteScenario {
   std::uint64_t stalls_per_episode = 0;
   std::chrono::microseconds sync_latency_max{6000};
   std::int32_t quiet_partition_count = 0;
-  std::int64_t moving_ms = 0;  // what a short segment.ms allows for moving the quiet partitions
+  bool has_room_to_erase = true;  // otherwise no topic has a short segment.ms
+  std::int64_t moving_ms = 0;     // what a short segment.ms allows for moving the quiet partitions
 };
 
 /// Everything in a simulated run except its producers.

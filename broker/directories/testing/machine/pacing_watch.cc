@@ -7,6 +7,7 @@
 #include "broker/directories/testing/machine/deterministic_threads.h"
 #include "broker/directories/testing/machine/journal.h"
 #include "storage/env/io_scheduler.h"
+#include "storage/partition/catalog.h"
 
 namespace braid::broker {
 namespace {
@@ -39,6 +40,8 @@ void PacingWatch::note_transfer(const storage::File& file, std::string_view path
   // The lane reads the producer state of a store that has just opened. No write is accepted meanwhile.
   if (storage::UnpacedIo::reason().starts_with("the lane is blocked"))
     return tally_event("transfers that blocked the lane");
+  // The log per partition cannot pace its catalog, which grows with the partitions, because the writer may wait for it.
+  if (path.starts_with(storage::kCatalogPath) && storage::UnpacedIo::reason().starts_with("a checkpoint holds")) return;
   Burst& burst = bursts_[thread];
   if (now - burst.began_at > kUnpacedBurstTime) burst = {now};
   burst.bytes += bytes;
