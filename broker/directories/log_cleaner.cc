@@ -168,6 +168,12 @@ storage::CleanerHost::Cleanable LogCleaner::tiered_cleanable(const Partition& pa
   return local;
 }
 
+bool LogCleaner::is_rewritable(const storage::PartitionKey& key) {
+  const Partition* const partition = find(key);
+  return partition != nullptr &&
+         (partition->topic().name == kMetadataTopic || is_internal_topic(partition->topic().name));
+}
+
 // A deleted topic leaves the metadata before its partitions leave the registry.
 std::optional<storage::CleaningPolicy> LogCleaner::topic_policy(const storage::PartitionKey& key) {
   if (const Partition* const partition = registry_.find(key.topic, key.queue.value))

@@ -56,6 +56,7 @@ class LogCleaner final : private storage::CleanerHost {
   storage::CleanerSettings settings() override;
   storage::AgeClock& ages() override { return lane_.ages(); }
   std::optional<Cleanable> cleanable(const storage::PartitionKey& key) override;
+  bool is_rewritable(const storage::PartitionKey& key) override;
   std::optional<storage::CleaningPolicy> topic_policy(const storage::PartitionKey& key) override;
   storage::CompactionConstraints constraints(const storage::PartitionKey& key, storage::Offset begin,
                                              storage::Offset end) override;

@@ -46,6 +46,9 @@ class CleanerHost {
   };
   /// Nothing for an internal partition, which the cleaner never changes.
   virtual std::optional<Cleanable> cleanable(const PartitionKey& key) = 0;
+  /// Whether rewrite_internal_topics() covers a partition that is not cleanable. It does not cover a user's
+  /// partition that is moving to another directory, or one that is stored but not served.
+  virtual bool is_rewritable(const PartitionKey& /*key*/) { return true; }
   /// The settings of the partition's topic, also while the partition is moving or after it has left this store. Nothing
   /// if the topic is unknown.
   virtual std::optional<CleaningPolicy> topic_policy(const PartitionKey& key) = 0;

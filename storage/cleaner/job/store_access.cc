@@ -88,8 +88,10 @@ Result<Survey> StoreAccess::survey(std::span<const SharedFile> files, std::span<
     partition.topic_name = view.name;
     partition.truncations = store_.table().truncations(partition.id);
     partition.undated_end = store_.changes().undated_end(partition.id);
-    const auto cleanable = partition.id == store_.catalog().partition() ? std::nullopt : host_.cleanable(key);
+    const bool is_catalog = partition.id == store_.catalog().partition();
+    const auto cleanable = is_catalog ? std::nullopt : host_.cleanable(key);
     partition.internal = !cleanable;
+    partition.is_immovable = !cleanable && !is_catalog && !host_.is_rewritable(key);
     refresh(partition);
     if (cleanable) {
       partition.policy = partition.configured = cleanable->policy;

@@ -94,7 +94,7 @@ class DueFiles {
   void empty(const FileUse& use, std::int64_t deadline_ms) {
     if (use.file.active) return roll_at(state_.active_since_ms + pause_ms_);
     if (use.live_bytes() == 0) plan_.discards_spares = true;
-    if (use.internal_bytes > 0) rewrite_internal_topics();
+    if (use.internal_bytes > use.immovable_bytes) rewrite_internal_topics();
     move_lasting(use, deadline_ms);
   }
 

@@ -143,6 +143,24 @@ TEST(Planner, PausesTheRewritesThatDoNotFreeTheirFileUnlessRecordsAreRefused) {
   EXPECT_EQ(rewrites_in_100_seconds(false, true), 100);
 }
 
+TEST(Planner, DoesNotRewriteForAFileThatOnlyAnImmovablePartitionKeeps) {
+  constexpr std::int64_t kNowMs = 1'700'000'000'000;
+  const auto rewrites = [](std::int64_t immovable_bytes, bool is_overdue) {
+    std::vector<FileUse> files = internally_pinned_file(0, kMiB);
+    files[0].immovable_bytes = immovable_bytes;
+    std::map<LogPosition, std::int64_t> deadlines;
+    if (is_overdue) deadlines[files[0].file.position] = kNowMs;
+    const Survey survey;
+    return plan_cleaning(
+               {.survey = survey, .deadlines = deadlines, .files = files, .now_ms = kNowMs, .uptime_ms = kHourMs}, {})
+        .rewrites_internal_topics;
+  };
+  for (const bool is_overdue : {false, true}) {
+    EXPECT_TRUE(rewrites(0, is_overdue));
+    EXPECT_FALSE(rewrites(kMiB, is_overdue));
+  }
+}
+
 TEST(Planner, PlansTheSecondRewriteOfAnOverdueFileForTheEndOfThePause) {
   constexpr std::int64_t kNowMs = 1'700'000'000'000;
   constexpr std::int64_t kPauseMs = 20'000;

@@ -32,7 +32,7 @@ constexpr std::int64_t kSplitSlackBytes = std::int64_t{1} << 20;
 /// A file that was rolled by time on a quiet broker may consist mostly of its superblock and padding.
 constexpr std::int64_t kWastefulFileDeadBytesMin = std::int64_t{32} << 10;
 /// Freeing a file takes two rewrites and their replication. If it outlasts this many, something else keeps it, such as
-/// a partition that is moving to another directory, and further rewrites are this far apart.
+/// a coordinator that is still loading, and further rewrites are this far apart.
 constexpr int kSpaceRewritesBeforePause = 8;
 constexpr std::int64_t kSpaceRewritePauseMs = 30'000;
 /// A consumer that has read a file keeps its mapping for some seconds, which is no reason for an expensive move.
@@ -115,8 +115,9 @@ class WastefulFiles {
     std::int64_t pinned_bytes = 0;
     std::optional<LogPosition> oldest;
     for (const FileUse& use : state_.files) {
-      internal_bytes += use.internal_bytes;
-      if (use.user_bytes > 0 || use.internal_bytes == 0 || !(is_wasteful(use) || is_sparse(use))) continue;
+      internal_bytes += use.internal_bytes - use.immovable_bytes;
+      const bool is_freed_by_rewrite = use.user_bytes == 0 && use.immovable_bytes == 0 && use.internal_bytes > 0;
+      if (!is_freed_by_rewrite || !(is_wasteful(use) || is_sparse(use))) continue;
       pinned_bytes += use.file.bytes;
       if (!oldest) oldest = use.file.position;
     }

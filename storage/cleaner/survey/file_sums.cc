@@ -27,10 +27,12 @@ std::int64_t cut_bytes_of(const Span& span) {
   return static_cast<std::int64_t>(dead_bytes * (1 + framing_share));
 }
 
-void add_live_span(const Span& span, bool is_internal, FileSums& sums, FileTally& tally) {
+void add_live_span(const Span& span, const SurveyedPartition& partition, FileSums& sums, FileTally& tally) {
+  const bool is_internal = partition.internal;
   // The size of what retention has left is an estimate, which can be 0. Its file must not look empty.
   const std::int64_t bytes = std::max<std::int64_t>(span.bytes + span.framing_bytes, 1);
   (is_internal ? sums.internal_bytes : sums.user_bytes) += bytes;
+  if (partition.is_immovable) sums.immovable_bytes += bytes;
   if (!is_internal) sums.framing_bytes += span.framing_bytes;
   sums.entry_bytes =
       std::max(sums.entry_bytes, bytes / std::max<std::int64_t>(span.framing_bytes / framing_bytes_of(1), 1));
@@ -98,7 +100,7 @@ std::vector<FileSums> sum_by_file(const Survey& survey, std::span<const SharedFi
         ++tallies[begin].merged_step;
         --tallies[end].merged_step;
       } else if (begin < end) {
-        add_live_span(span, partition.internal, sums[begin], tallies[begin]);
+        add_live_span(span, partition, sums[begin], tallies[begin]);
       }
     }
     for (const Span& span : partition.duplicates) {

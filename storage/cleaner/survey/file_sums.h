@@ -26,6 +26,7 @@ struct FileSums {
   std::int64_t entry_bytes = 0;        // the greatest mean size of a partition's entries
   std::int64_t framing_bytes = 0;      // the entry headers among user_bytes, not counting merged spans
   std::int64_t small_batch_bytes = 0;  // live or duplicate, with relocates_scattered; without entry headers
+  std::int64_t immovable_bytes = 0;    // those among internal_bytes that rewrites do not cover
   bool is_merged = false;              // some of its live records may be in merged spans
 };
 

@@ -21,6 +21,7 @@ struct SurveyedPartition {
   PartitionId id = {};
   std::string topic_name = {};
   bool internal = false;
+  bool is_immovable = false;  // it counts as internal, but rewrites do not cover it
   bool applies_retention = true;
   bool has_local_limits = false;
   bool frees_full_disk = false;
