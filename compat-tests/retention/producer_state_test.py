@@ -82,7 +82,7 @@ class FullDisk(ManyProducers):
         self.await_space_for_records()
 
     def test_requests_respond_while_another_program_takes_every_free_block(self) -> None:
-        self.prepare(64, 200)
+        self.prepare(64, 16)
         self.write(producers=20, batches=5, value_bytes=200)
         greedy = self.enterContext(subprocess.Popen([sys.executable, "-c", GREEDY_PROGRAM, self.disk / "ballast"]))
         self.addCleanup(greedy.kill)
