@@ -17,7 +17,7 @@
 #include "storage/testing/cleaned_store.h"
 #include "storage/testing/env/temporary_directory.h"
 
-namespace braid::storage::punching_test {
+namespace braid::storage::segment_punching_test {
 namespace {
 
 TEST(PunchingJob, SaysThatItIsLateAndFreesTheRestOnceTheSocketIsClosed) {
@@ -57,4 +57,4 @@ TEST(PunchingJob, SaysThatItIsLateAndFreesTheRestOnceTheSocketIsClosed) {
 }
 
 }  // namespace
-}  // namespace braid::storage::punching_test
+}  // namespace braid::storage::segment_punching_test
