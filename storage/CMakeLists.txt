@@ -22,6 +22,8 @@ braid_test(commitlog_test MERGED FOLDERS ${shared} ${commitlog} consumequeue ind
 braid_test(segment_test FOLDERS segment DEPS braid_storage_testing)
 braid_test(layout_test MERGED FOLDERS partition layout DEPS braid_storage_testing braid_protocol_testing)
 braid_test(cleaner_test MERGED FOLDERS ${cleaner} DEPS braid_storage_testing braid_protocol_testing)
+# A simulated year of 10,000 partitions runs in this file's own loops.
+set_source_files_properties(cleaner/plan/planner_test.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON COMPILE_OPTIONS $<$<CONFIG:Release>:-O2>)
 braid_test(inspect_test FOLDERS inspect DEPS braid_storage_testing braid_protocol_testing)
 braid_test(store_test OPTIMIZED FOLDERS testing DEPS braid_storage_testing)
 add_subdirectory(mutants)

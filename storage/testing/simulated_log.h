@@ -87,23 +87,32 @@ class SimulatedLog {
 
   /// Frees the sealed files without live records, and keeps one for reuse.
   void free_dead_files() {
+    for (SharedFile& file : files) file.living = {};
+    for (Partition& partition : partitions) {
+      for (auto slice = partition.slices.rbegin(); slice != partition.slices.rend(); ++slice) {
+        if (slice->second.second <= partition.boundary) break;
+        ++file_at(slice->first).living.spans;
+      }
+    }
     std::erase_if(files, [&](const SharedFile& file) {
-      const auto pins = [&](const Partition& partition) {
-        const auto slice = partition.slices.find(file.position);
-        return slice != partition.slices.end() && slice->second.second > partition.boundary;
-      };
-      if (file.active || std::ranges::any_of(partitions, pins)) return false;
+      if (file.active || file.living.spans > 0) return false;
       for (Partition& partition : partitions) partition.slices.erase(file.position);
-      if (std::ranges::all_of(spares, &SpareFile::is_in_log)) spares.push_back({file.position});
+      if (file.hole_bytes == 0 && std::ranges::all_of(spares, &SpareFile::is_in_log)) spares.push_back({file.position});
       return true;
     });
     std::erase_if(due_ms, [&](const auto& each) { return !is_on_disk(each.first); });
   }
 
+  /// What stays are the live bytes, and at worst a block of deleted ones beside each live span.
+  void punch(const FileUse& use) {
+    const std::int64_t kept_bytes = use.live_bytes() + use.file.living.spans * 4096;
+    file_at(use.file.position).hole_bytes = std::max(use.file.bytes - kept_bytes, use.file.hole_bytes);
+  }
+
   /// Without the spare files, which a full disk deletes.
   std::int64_t used_bytes() const {
     std::int64_t bytes = 0;
-    for (const SharedFile& file : files) bytes += file.bytes;
+    for (const SharedFile& file : files) bytes += file.disk_bytes();
     for (const Partition& partition : partitions) bytes += partition.bytes_of(partition.start, partition.boundary);
     return bytes;
   }
@@ -122,6 +131,10 @@ class SimulatedLog {
   std::map<LogPosition, std::int64_t> due_ms;
 
  private:
+  SharedFile& file_at(LogPosition position) {
+    return *std::ranges::lower_bound(files, position, {}, &SharedFile::position);
+  }
+
   void next_file(std::int64_t now_ms) {
     files.back().active = false;
     files.push_back({LogPosition{files.back().position.value + file_bytes}, 0, now_ms, true});

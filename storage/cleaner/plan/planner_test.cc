@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
+#include <iostream>
 #include <map>
 #include <optional>
 #include <set>
@@ -34,6 +35,8 @@ constexpr std::int64_t kDayMs = 24 * kHourMs;
 constexpr std::int64_t kCheckMs = 3 * kHourMs;  // records also arrive at this interval
 constexpr std::int64_t kFileBytes = 256 * kMiB;
 constexpr std::int64_t kCopiedBytesPerMs = 20'000;
+constexpr std::int64_t kMovedPartitionMs = 4;
+constexpr std::int64_t kQuietBatchBytes = 300;
 constexpr std::int64_t kLargeDiskBytes = std::int64_t{1} << 40;
 
 struct Workload {
@@ -41,16 +44,29 @@ struct Workload {
   std::optional<CleaningPolicy> uniform = {};  // otherwise each topic has its own, and records are also deleted
   std::int64_t partitions = 6;                 // that share the directory's segments; only six are simulated
   std::int64_t steady_bytes = 0;               // if set, the traffic varies by a tenth only, and nothing crashes
+  std::int64_t quiet_partitions =
+      0;  // further ones, with a small record every few hours; the file system then has holes
+  CleaningPolicy quiet_policy = {};
+};
+
+/// The most that the directory has held.
+struct Peaks {
+  std::int64_t files = 0;
+  std::int64_t inodes = 0;
+  std::int64_t bytes = 0;
 };
 
 class Simulation {
  public:
   Simulation(std::uint64_t seed, const Workload& workload) : random_(seed), workload_(workload) {
     for (int i = 0; i < 6; ++i) create_topic();
+    for (std::int64_t i = 0; i < workload.quiet_partitions; ++i)
+      log_.partitions.push_back({++topics_, workload.quiet_policy, kQuietBatchBytes});
     start_cleaner();
   }
 
   void run(int days) {
+    peaks = {};
     for (const std::int64_t end_ms = now_ms_ + days * kDayMs; now_ms_ < end_ms && !testing::Test::HasFailure();) {
       if (now_ms_ >= traffic_ms_) act_as_clients();
       const CleanerSchedule::Observation seen = observe();
@@ -72,6 +88,8 @@ class Simulation {
   std::int64_t moved_bytes = 0;
   std::int64_t refusals = 0;
   std::int64_t segments_max = 0;  // of one partition
+  std::int64_t punched_files = 0;
+  Peaks peaks;  // of the last run()
 
  private:
   std::int64_t below(std::int64_t bound) {
@@ -92,6 +110,10 @@ class Simulation {
     traffic_ms_ = now_ms_ + kCheckMs;
     if (below(40) == 0) busy_bytes_ = any_of({0, 2000, kMiB, 30 * kMiB, 30 * kMiB});
     for (Partition& partition : log_.partitions) {
+      if (partition.batch_bytes == kQuietBatchBytes) {
+        if (below(2) == 0) log_.append(partition, kQuietBatchBytes, now_ms_);
+        continue;
+      }
       const std::int64_t steady_bytes = workload_.steady_bytes;
       const std::int64_t bytes = steady_bytes > 0
                                      ? steady_bytes - below(steady_bytes / 10)
@@ -218,7 +240,9 @@ class Simulation {
     log_.free_dead_files();
     const Survey survey = log_.survey();
     update_deadlines(survey);
-    const std::vector<FileUse> files = measure_files(survey, log_.files);
+    std::vector<FileUse> files = measure_files(survey, log_.files);
+    for (FileUse& use : files)
+      if (punched_.contains(use.file.position)) use.punched = punched_[use.file.position];
     const std::int64_t available_bytes = workload_.disk_bytes - log_.used_bytes();
     if (available_bytes < workload_.disk_bytes / 5 + 4 * kFileBytes) short_at_ms_ = now_ms_;
     const DirectoryState state{.survey = survey,
@@ -231,6 +255,7 @@ class Simulation {
                                .disk = disk(),
                                .resuming_bytes = kReserveBytes,
                                .has_refused = seen.has_refused,
+                               .punches_holes = workload_.quiet_partitions > 0,
                                .now_ms = now_ms_,
                                .uptime_ms = seen.uptime_ms,
                                .retention_interval_ms = kCheckMs,
@@ -242,7 +267,14 @@ class Simulation {
       bytes += partition.bytes_of(std::exchange(partition.boundary, boundary.value), boundary.value);
     }
     moved_bytes += bytes;
-    now_ms_ += bytes / kCopiedBytesPerMs;
+    now_ms_ += bytes / kCopiedBytesPerMs + std::ssize(plan_.boundaries) * kMovedPartitionMs;
+    for (const FileUse& use : files) {
+      if (!std::ranges::binary_search(plan_.punched_files, use.file.position)) continue;
+      log_.punch(use);
+      punched_[use.file.position] = {use.live_bytes()};
+      ++punched_files;
+      schedule_.request_round();
+    }
     // The model's segments keep the entry headers, which real ones drop.
     EXPECT_LE(bytes - bytes / 10, std::max<std::int64_t>(available_bytes, 0)) << "a plan fits into the free space";
     if (plan_.kind == MoveKind::kOptional) {
@@ -253,7 +285,15 @@ class Simulation {
     segments_.update(now_ms_, false);
     log_.free_dead_files();
     if (bytes > 0) schedule_.request_round();
-    if (bytes == 0 && !plan_.rolls) expect_space_bound();
+    if (bytes == 0 && !plan_.rolls && plan_.punched_files.empty()) expect_space_bound();
+    if (checks.retention) note_peaks();
+  }
+
+  void note_peaks() {
+    std::int64_t inodes = std::ssize(log_.files);
+    for (const Partition& partition : log_.partitions) inodes += 1 + 3 * std::ssize(segments_.of(partition));
+    peaks = {std::max(peaks.files, std::ssize(log_.files)), std::max(peaks.inodes, inodes),
+             std::max(peaks.bytes, log_.used_bytes())};
   }
 
   /// Where space is short, erasure may be late, but the broker has to know.
@@ -291,6 +331,7 @@ class Simulation {
   SimulatedLog log_{kFileBytes, now_ms_};
   SimulatedSegments segments_{log_, {kCheckMs, workload_.partitions}};
   std::set<std::uint32_t> had_records_deleted_;
+  std::map<LogPosition, FileUse::Punched> punched_;
   LogDeadlines deadlines_;
   NumberList stored_;
   DroppedRecords drops_;
@@ -380,6 +421,40 @@ TEST(PlannerSimulation, ShrinksInsteadOfExceedingTheShareOfSegments) {
   EXPECT_GT(simulation.recopied_bytes(), 0);
   EXPECT_LE(simulation.recopied_bytes(), 2 * simulation.moved_bytes);
   EXPECT_LE(simulation.segments_max, 64);
+}
+
+TEST(PlannerSimulation, FilesInodesAndSpaceLevelOffBesideQuietPartitions) {
+  struct Case {
+    const char* name;
+    CleaningPolicy busy;
+    bool has_holes;
+  };
+  const auto partitions = static_cast<std::int64_t>(test_scale(1000, 10'000));
+  const auto quarter_days = static_cast<int>(test_scale(6, 91));
+  const CleaningPolicy quiet{
+      .retention = {.ms = quarter_days / 3 * kDayMs}, .relocates_scattered = true, .segment_ms = kHourMs};
+  for (const Case& each :
+       {Case{"erased within an hour", {.retention = {.ms = kDayMs}, .segment_ms = kHourMs}, false},
+        Case{"erased within a week", {.retention = {.ms = kHourMs}, .segment_ms = 7 * kDayMs}, true}}) {
+    SCOPED_TRACE(each.name);
+    Simulation simulation(test_seed(), {.uniform = each.busy,
+                                        .partitions = partitions,
+                                        .steady_bytes = 4 * kMiB,
+                                        .quiet_partitions = partitions,
+                                        .quiet_policy = quiet});
+    simulation.run(2 * quarter_days);
+    const Peaks first = simulation.peaks;
+    simulation.run(2 * quarter_days);
+    const Peaks second = simulation.peaks;
+    std::cout << "counted: " << each.name << ", the peaks of two halves: " << first.files << " and " << second.files
+              << " files, " << first.inodes << " and " << second.inodes << " inodes, " << first.bytes / kMiB << " and "
+              << second.bytes / kMiB << " MiB; " << simulation.punched_files << " punched files\n";
+    EXPECT_LE(second.files, first.files + 2);
+    EXPECT_LE(second.inodes, first.inodes + first.inodes / 10);
+    EXPECT_LE(second.bytes, first.bytes + first.bytes / 10);
+    EXPECT_LE(simulation.segments_max, 64);
+    EXPECT_TRUE(simulation.punched_files > 0 || !each.has_holes);
+  }
 }
 
 }  // namespace planner_test
