@@ -153,13 +153,20 @@ class UpgradeFromLevel4(RollingUpgrade):
 
 
 class UpgradeFromTheLatestRelease(RollingUpgrade):
+    old_level = 8
+
+    def old_program(self):
+        return released_program("725995d8")
+
+    def steps(self, previous):
+        return [Fault("relocation by the previous release", lambda _cluster, _victim: self.fault_run.await_relocation(), True), *super().steps(previous)]
+
+
+class UpgradeFromLevel7(UpgradeFromTheLatestRelease):
     old_level = 7
 
     def old_program(self):
         return released_program("b689b7fa")
-
-    def steps(self, previous):
-        return [Fault("relocation by the previous release", lambda _cluster, _victim: self.fault_run.await_relocation(), True), *super().steps(previous)]
 
 
 class UpgradeFromLevel6(UpgradeFromTheLatestRelease):

@@ -13,4 +13,5 @@ braid_python_test(retention.damage damage_test.py)
 braid_python_test(retention.own_syncs own_syncs_test.py)
 braid_python_test(retention.nearly_full_upgrade nearly_full_upgrade_test.py TIMEOUT 7200 FULL)  # may build the earlier release
 braid_python_test(retention.rollback rollback_test.py TIMEOUT 7200 FULL)  # likewise
+braid_python_test(retention.neighbours neighbours_test.py TIMEOUT 3600 FULL)
 braid_python_test(retention.growth growth_test.py TIMEOUT 3600 FULL)
