@@ -249,6 +249,17 @@ TEST_F(StorePool, GrowsAndShrinksWithTheLiveFiles) {
   EXPECT_EQ(pooled_files(), 1);
 }
 
+TEST_F(StorePool, DoesNotGrowWithFilesThatAFewRecordsKeep) {
+  const PartitionId quiet = store_.create("quiet");
+  for (int i = 0; i < 260; ++i) {
+    store_.append(kept_, 10'000);
+    store_.append(quiet, 10);
+  }
+  expire(kept_);
+  expire(expiring_);
+  EXPECT_EQ(pooled_files(), 1);
+}
+
 TEST_F(StorePool, GivesUpItsSurplusWhenAnotherWriteFindsTheDiskFull) {
   expire(expiring_);
   ASSERT_EQ(pooled_files(), 3);

@@ -83,7 +83,13 @@ Result<void> BlockSupply::find_short_files() {
 }
 
 std::size_t BlockSupply::pool_capacity() const {
-  return std::min(1 + shard_.state.files().size() / kLiveFilesPerPooledFile, shard_.options.pooled_files_max);
+  std::size_t live_files = 0;
+  for (const LogPosition file : shard_.state.files()) {
+    if (live_files == shard_.options.pooled_files_max * kLiveFilesPerPooledFile) break;
+    const SliceTotals living = shard_.state.living_in(file);
+    live_files += living.bytes + living.entries * kEntryHeaderBytes >= file_bytes() / 4 ? 1 : 0;
+  }
+  return std::min(1 + live_files / kLiveFilesPerPooledFile, shard_.options.pooled_files_max);
 }
 
 // Where blocks are not reserved, the reserve must hold all that is granted if another program fills the disk.
@@ -249,7 +255,8 @@ std::unique_ptr<StoreChore> BlockSupply::space_chore() {
   if (reserve_.is_released()) appended_bytes_ = 0;  // preallocation grows gradually again, together with the reserve
   if (shard_.files.pool_size() == 0) discards_pool_ = false;
   const bool lacks_space = rolled_file_ || reserve_.is_released() || allocation_failed_;
-  if (shard_.files.pool_size() > (lacks_space || discards_pool_ ? 0 : pool_capacity())) {
+  const std::size_t pooled = shard_.files.pool_size();
+  if (pooled > 0 && (lacks_space || discards_pool_ || pooled > pool_capacity())) {
     allocation_failed_ = false;  // the next attempt may succeed without the reserve
     return delete_pooled_chore();
   }

@@ -34,7 +34,8 @@ inline constexpr std::int64_t kCommitsBetweenTrialsMin = 256;
 inline constexpr std::int64_t kCommitsBetweenTrialsMax = 4096;
 inline constexpr std::int64_t kLogBytesPerTrialByte = 50;
 
-/// Beyond the first, one freed file is kept for so many live ones, so that the pool shrinks with the log.
+/// Beyond the first, one freed file is kept for so many live ones, so that the pool shrinks with the log. A file
+/// counts if a quarter of it is live, because the others may be sparse.
 inline constexpr std::size_t kLiveFilesPerPooledFile = 8;
 /// Such a file is kept only if this share of the disk is free then. The cleaner starts to reclaim space at a fifth.
 inline constexpr double kFreeShareForPoolMin = 0.3;

@@ -147,7 +147,10 @@ Result<void> LogFiles::retire(LogPosition file, std::optional<std::int64_t> pool
 /// No job uses the file, it has all its blocks, and overwriting it cannot change a response or what a socket holds.
 bool LogFiles::is_reusable(LogPosition file, std::int64_t pooled_bytes) {
   // A file that has not been cleared would take bytes with an earlier erasure deadline into the pool.
-  if (is_used(file) || state(file).reused_from) return false;
+  const State known = state(file);
+  if (is_used(file) || known.reused_from) return false;
+  // Erasure rolls the log past a reused file. If the files that this closes were reused too, it would never end.
+  if (known.filler && geometry_.place_in_file(*known.filler) < pooled_bytes / 2) return false;
   const auto opened = PassingFileSystem::open(log_file_path(file), {.mode = OpenMode::kRead});
   if (opened.has_error()) return false;
   const auto size = (*opened)->size();

@@ -42,6 +42,12 @@ TEST_F(FreedLogFile, IsPooledOnceItsHandlesAreGone) {
   EXPECT_EQ(files_.pool_size(), 1U);
 }
 
+TEST_F(FreedLogFile, IsNotPooledIfItWasClosedMostlyEmpty) {
+  files_.note_closed(LogPosition{kSuperblockBytes});
+  retire();
+  EXPECT_EQ(files_.pool_size(), 0U);
+}
+
 TEST_F(FreedLogFile, StaysWithItsUserAndIsNotPooled) {
   const std::unique_ptr<File> handle = files_.open(path_, {}).value();
   retire();
