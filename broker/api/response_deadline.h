@@ -25,11 +25,11 @@ class ResponseDeadline final : public Deadline {
  public:
   /// The request must outlive this object. `respond` must reply to it with REQUEST_TIMED_OUT.
   template <class Message>
-  ResponseDeadline(Node& node, KeptRequest<Message>& request, std::function<void()> respond)
+  ResponseDeadline(Node& broker, KeptRequest<Message>& request, std::function<void()> respond)
       : promise_(request.promise), respond_(std::move(respond)) {
     const std::chrono::milliseconds timeout(request.message.timeout_ms);
     const auto allowed = timeout.count() > 0 ? std::max(timeout, kRequestTimeoutMin) : kRequestTimeoutDefault;
-    node.lane.deadlines().add(*this, node.clock.now() + allowed);
+    broker.lane.deadlines().add(*this, broker.clock.now() + allowed);
   }
 
   void passed() override {
