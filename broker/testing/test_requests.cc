@@ -111,6 +111,28 @@ protocol::Bytes produce_frame(const std::optional<protocol::ByteView>& records, 
   return with_produce(records, to, [&](const ProduceRequest& request) { return frame_of(request, to.version); });
 }
 
+protocol::Bytes produce_frame_for_each(const BatchesByPartition& batches, const ProduceTo& to) {
+  std::vector<ProduceRequest::PartitionProduceData> data;
+  data.reserve(batches.size());
+  for (const auto& [index, batch] : batches) data.push_back({.index = index, .records = batch});
+  const ProduceRequest::TopicProduceData topic{.name = to.topic, .partition_data = data};
+  return frame_of(ProduceRequest{.acks = to.acks, .timeout_ms = to.timeout_ms, .topic_data = {&topic, 1}}, to.version);
+}
+
+std::vector<Produced> decode_each_produced(protocol::ByteView body, std::int16_t version) {
+  protocol::Reader in(body);
+  protocol::Arena arena;
+  ProduceResponse response;
+  protocol::check(protocol::decode(in, version, arena, response).has_value(), "a response decodes");
+  std::vector<Produced> results;
+  for (const auto& each : response.responses[0].partition_responses) {
+    Produced& result = results.emplace_back();
+    result.error = each.error_code;
+    result.base_offset = each.base_offset;
+  }
+  return results;
+}
+
 Produced produce(TestNode& node, const std::optional<protocol::ByteView>& records, const ProduceTo& to) {
   return with_produce(records, to, [&](const ProduceRequest& request) {
     return produced_in(node.ask<ProduceResponse>(request, to.version));

@@ -49,6 +49,11 @@ struct Produced {
 protocol::Bytes produce_frame(const std::optional<protocol::ByteView>& records, const ProduceTo& to = {});
 /// The only partition of a Produce response without its header.
 Produced decode_produced(protocol::ByteView body, std::int16_t version);
+/// A request with one batch for each of several partitions of `to.topic`, by index.
+using BatchesByPartition = std::vector<std::pair<std::int32_t, protocol::ByteView>>;
+protocol::Bytes produce_frame_for_each(const BatchesByPartition& batches, const ProduceTo& to);
+/// The errors and base offsets in the response to such a request, in its order.
+std::vector<Produced> decode_each_produced(protocol::ByteView body, std::int16_t version);
 /// Null records: none.
 Produced produce(TestNode& node, const std::optional<protocol::ByteView>& records, const ProduceTo& to = {});
 

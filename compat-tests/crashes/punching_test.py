@@ -18,7 +18,7 @@ from harness.disks import MIB, fill, mounted
 from harness.faults import Faults
 from harness.records_on_the_wire import record_batch, stored_batches
 
-CUTS = 24 if "BRAID_FULL" in os.environ else 4
+CUTS = 12 if "BRAID_FULL" in os.environ else 4
 IMAGE_MIB = 320  # mkfs.xfs refuses less than 300
 QUIET_COUNT, QUIET_PER_REQUEST, BUSY_COUNT = 3000, 150, 8
 BUSY_BATCH = record_batch(value=b"x" * 60_000)

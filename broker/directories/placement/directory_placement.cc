@@ -289,16 +289,15 @@ void DirectoryPlacement::note_position(const HostedStore& store, storage::LogPos
 }
 
 /// A single broker records a deleted partition until it is durably gone, so that SpareCopies never takes it for a
-/// new one. The partitions must have been removed from all online stores.
+/// new one. The partitions must have been removed from all online stores, except the target of a running move.
 asio::awaitable<void> DirectoryPlacement::forget_deleted(std::vector<Key> keys) {
   const auto is_away = [this](const storage::DirectoryId& id) {
     return ledger_.store_of(id) == nullptr && !lost_.directories.contains(id);
   };
   std::erase_if(keys, [&](const Key& key) {
     const std::optional<storage::DirectoryId> id = ledger_.find(key);
-    const auto move = ledger_.record().moves.find(key);
-    if (mover_.copy_target(key) != nullptr) return true;  // its copy is removed when the move has ended
-    return !id || is_away(*id) || (move != ledger_.record().moves.end() && is_away(move->second));
+    if (!id || is_away(*id) || mover_.copy_target(key) != nullptr) return true;
+    return ledger_.record().moves.contains(key) && is_away(ledger_.record().moves.at(key));
   });
   if (keys.empty()) co_return;
   StorePositions positions;

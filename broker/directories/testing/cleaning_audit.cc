@@ -138,9 +138,9 @@ class CleaningAudit {
   protocol::Instant erasure_resumes_at_{};
 };
 
-/// What the quiet partitions may take in a directory beyond 1.5 times their live bytes. Each has an entry in the
-/// snapshot and one in the relocation catalog. Each of its segments has a last block that is partly filled, which may
-/// also hold its few deleted records.
+/// What the quiet partitions may take in a directory beyond 1.5 times their live bytes. Their state is in the latest
+/// snapshot and in the relocation catalog, and dead files wait until they are worth two more snapshots. Each of their
+/// segments has a last block that is partly filled, which may also hold its few deleted records.
 std::int64_t quiet_allowance_bytes(SimulatedSite& site, const std::string& directory, std::int64_t count) {
   constexpr std::int64_t kBlockBytes = 4096;
   if (count == 0) return 0;
@@ -151,7 +151,7 @@ std::int64_t quiet_allowance_bytes(SimulatedSite& site, const std::string& direc
     const bool is_quiet = path.starts_with(kQuietTopic) || path.starts_with(relocated.substr(0, relocated.rfind('-')));
     if (is_quiet && path.ends_with(".log")) ++segments;
   });
-  return segments * kBlockBytes + (site.scenario.layout == "commitlog" ? count * kStateBytesPerQuietPartition : 0);
+  return segments * kBlockBytes + (site.scenario.layout == "commitlog" ? 4 * count * kStateBytesPerQuietPartition : 0);
 }
 
 /// Describes a directory whose log files and segments take more than its live records allow, if there is one.

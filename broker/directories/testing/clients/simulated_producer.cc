@@ -10,7 +10,6 @@
 #include "broker/directories/testing/machine/deterministic_threads.h"
 #include "broker/directories/testing/machine/journal.h"
 #include "broker/testing/test_requests.h"
-#include "protocol/messages/00_produce.h"
 #include "protocol/messages/10_find_coordinator.h"
 #include "protocol/messages/22_init_producer_id.h"
 #include "protocol/messages/24_add_partitions_to_txn.h"
@@ -44,6 +43,16 @@ protocol::OwnedRecord labelled_record(const NamedPartition& partition, std::uint
   return {timestamp_ms, key_of_serial(serial), std::move(value)};
 }
 
+/// A Produce response without its header.
+protocol::Bytes produce_body(const Reply& reply, std::int16_t version) {
+  const std::optional<protocol::Bytes> bytes = transmit(reply);
+  protocol::check(bytes.has_value(), "a Produce response needs no file");
+  const std::size_t header_bytes =
+      reply_header_bytes({protocol::find_api(static_cast<std::int16_t>(protocol::ApiKey::kProduce)), version, 0});
+  const protocol::ByteView body = protocol::ByteView(*bytes).subspan(header_bytes);
+  return {body.begin(), body.end()};
+}
+
 /// Sends the batch once, and records the response. Nothing stands for a lost connection.
 std::optional<ErrorCode> send_labelled(SimulatedBroker& broker, History& history, const ProduceTo& to,
                                        std::uint64_t serial, protocol::ByteView batch,
@@ -51,11 +60,7 @@ std::optional<ErrorCode> send_labelled(SimulatedBroker& broker, History& history
   const protocol::Instant sent_at = virtual_now();
   const std::optional<Reply> reply = broker.exchange(produce_frame(batch, to));
   if (!reply) return std::nullopt;
-  const std::optional<protocol::Bytes> bytes = transmit(*reply);
-  protocol::check(bytes.has_value(), "a Produce response needs no file");
-  const std::size_t header_bytes =
-      reply_header_bytes({protocol::find_api(static_cast<std::int16_t>(protocol::ApiKey::kProduce)), to.version, 0});
-  const Produced result = decode_produced(protocol::ByteView(*bytes).subspan(header_bytes), to.version);
+  const Produced result = decode_produced(produce_body(*reply, to.version), to.version);
   if (result.error == ErrorCode::kKafkaStorageError) history.refused();
   if (result.error == ErrorCode::kNone)
     history.acknowledged({to.topic, to.partition}, serial,
@@ -132,23 +137,20 @@ void SimulatedProducer::repeat_requests() {
 }
 
 std::optional<ErrorCode> SimulatedProducer::send_together(std::vector<QuietBatch>& batches) {
-  using protocol::ProduceRequest;
-  std::vector<ProduceRequest::PartitionProduceData> data;
+  BatchesByPartition data;
   data.reserve(batches.size());
-  for (const QuietBatch& batch : batches)
-    data.push_back({.index = batch.partition.index, .records = protocol::ByteView(batch.bytes)});
-  const ProduceRequest::TopicProduceData topic{.name = batches.front().partition.topic, .partition_data = data};
+  for (const QuietBatch& batch : batches) data.emplace_back(batch.partition.index, batch.bytes);
+  const ProduceTo to{batches.front().partition.topic};
   const protocol::Instant sent_at = virtual_now();
-  const auto response = with_.broker.call<protocol::ProduceResponse>(
-      ProduceRequest{.acks = -1, .timeout_ms = 30'000, .topic_data = {&topic, 1}}, 9);
-  if (response == nullptr) return std::nullopt;
+  const std::optional<Reply> reply = with_.broker.exchange(produce_frame_for_each(data, to));
+  if (!reply) return std::nullopt;
+  const std::vector<Produced> results = decode_each_produced(produce_body(*reply, to.version), to.version);
   ErrorCode first_error = ErrorCode::kNone;
   for (std::size_t i = 0; i < batches.size(); ++i) {
     QuietBatch& batch = batches[i];
-    const auto& result = response->message.responses[0].partition_responses[i];
-    protocol::check(result.index == batch.partition.index, "a response has the order of its request");
-    if (first_error == ErrorCode::kNone) first_error = result.error_code;
-    if (result.error_code != ErrorCode::kNone) continue;
+    const Produced& result = results.at(i);
+    if (first_error == ErrorCode::kNone) first_error = result.error;
+    if (result.error != ErrorCode::kNone) continue;
     if (batch.offset.value_or(result.base_offset) != result.base_offset)
       report_violation("a retry gets the offset of the original", batch_label(batch.partition, batch.serial));
     batch.offset = result.base_offset;
