@@ -1,5 +1,6 @@
 """Space, erasure, retention, relocation and compaction beside thousands of quiet partitions, on ext4 on the modelled cloud volume."""
 
+import json
 import os
 import pathlib
 import shutil
@@ -8,7 +9,7 @@ import time
 import unittest
 
 from harness import http_pages
-from harness.broker import Broker
+from harness.broker import Broker, run
 from harness.disks import MIB, STORAGE_ERROR
 from harness.partition_sweeps import produce_to_all
 from harness.records_on_the_wire import create_topic, delete_records, delete_topic, fetch, produce, record_batch, stored_batches
@@ -63,6 +64,9 @@ class Neighbours(unittest.TestCase):
         delete_topic(self.client, "busy")
         seconds = self.wait(lambda: shutil.disk_usage(self.disk).free - free > 0.9 * written, "nine tenths of the space", 120)
         print(f"counted: nine tenths of {written // MIB} MiB came back in {seconds:.0f} s")
+        self.wait(lambda: self.metric("braid_commitlog_size_bytes") < written / 2, "the metric to follow", 30)
+        rows = [json.loads(line) for line in run("inspect", "space", self.disk / "data", "--format", "json").stdout.splitlines()]
+        self.assertLess(sum(row["dead_bytes"] for row in rows if row["kind"] == "file"), written / 5)
         self.wait(lambda: self.write(self.quiet, batch(b"q")) == {0}, "writes to resume", 30)
         end, records = fetch(self.client, "quiet", 0)
         self.assertEqual(len(list(stored_batches(records))), end)

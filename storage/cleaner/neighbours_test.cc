@@ -182,6 +182,7 @@ TEST_F(Neighbours, KeepTheirFilesSparseOnAnAmpleDiskAndAcrossARestart) {
   ASSERT_TRUE(world.open().has_value());
   world.clean(kHourMs, 3);
   EXPECT_EQ(file_count(), files);
+  EXPECT_LT(world.footprint().bytes, 9 * kMiB);
   EXPECT_EQ(world.counters().relocated_bytes, 0);
   expect_quiet_records();
 }
@@ -269,6 +270,29 @@ TEST_F(Neighbours, AreMovedOnceAndInTimeForAnErasureThatHolesDoNotReplace) {
     world.clean(kSecondMs);
   EXPECT_LE(world.wall_ms, deadline_ms);
   EXPECT_LE(syncs() - before, 2 * kPartitions + kPartitions / 10);
+  expect_quiet_records();
+}
+
+TEST_F(Neighbours, LeaveASparseFileInTimeAfterAReplayHasForgottenWhoseSecondCopiesItHeld) {
+  constexpr int kPersonal = 3;
+  open(4 * kMiB, 2000);
+  world.create(kBusy, CleaningPolicy{});
+  world.create(kPersonal, CleaningPolicy{.relocate_after_ms = 0, .segment_ms = 60 * kSecondMs});
+  ASSERT_TRUE(write_quiet(2000) && world.append(kPersonal, {{"k", "secret"}}));
+  interleave(10 * kMiB, 500 * kKiB, 0);
+  interleave(1, 100, 1);
+  ASSERT_TRUE(world.append(kPersonal, {{"k", "later"}}));
+  delete_busy_topic();
+  world.clean(kSecondMs, 3);
+  const auto has_first_file = [&] { return disk.open(log_file_path(LogPosition{0}), {}).has_value(); };
+  ASSERT_TRUE(has_first_file() && world.counters().punched_files > 0);
+  world.commit_log_options.from_log_only = true;
+  ASSERT_TRUE(world.open().has_value() && world.close().has_value());  // as `braid inspect rebuild` does
+  world.commit_log_options.from_log_only = false;
+  ASSERT_TRUE(world.open().has_value());
+  ASSERT_TRUE(world.store->trim(world.id(kPersonal), Offset{1}).has_value());
+  world.clean(kSecondMs, 60);
+  EXPECT_FALSE(has_first_file());
   expect_quiet_records();
 }
 

@@ -33,6 +33,7 @@ class OverlayFileSystem::OverlayFile final : public File {
     const std::lock_guard guard(owner_.mutex_);
     return inode_->size;
   }
+  Result<std::uint64_t> allocated_bytes() override { return origin_ != nullptr ? origin_->allocated_bytes() : size(); }
   Result<void> allocate(std::uint64_t at, std::uint64_t bytes) override {
     const std::lock_guard guard(owner_.mutex_);
     inode_->size = std::max(inode_->size, at + bytes);

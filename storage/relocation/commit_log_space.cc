@@ -91,6 +91,9 @@ class CommitLogSpace final : public LayoutSpace {
     return loaded;
   }
 
+  void note_holes(const SharedFile& file) override {
+    if (store_.state().files().contains(file.position)) files_.note_holes(file.position, file.hole_bytes);
+  }
   void roll() override { store_.background().roll(); }
   std::vector<LogPosition> files_with(PartitionId partition, Offset begin, Offset end) const override {
     std::vector<LogPosition> files;

@@ -85,6 +85,8 @@ class LayoutSpace {
   virtual std::int64_t tail_bytes() const { return 0; }
   /// Any thread. Reads the sizes and the creation time of a sealed file from the disk.
   virtual Result<SharedFile> load(const SharedFile& file) const { return file; }
+  /// Takes the holes that load() has found out of the store's size.
+  virtual void note_holes(const SharedFile& /*file*/) {}
   /// Starts a new shared file soon, so that the active one can be freed.
   virtual void roll() {}
   /// The shared files that hold any of the partition's offsets [begin, end), served or not, oldest first.

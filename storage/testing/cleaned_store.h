@@ -75,6 +75,7 @@ class CleanedStore final : public CleanerHost, public protocol::Clock {
 
   PartitionId id(int topic) const { return store->find(topic_id(topic), QueueId{0}).value(); }
   PartitionView view(int topic) const { return store->view(id(topic)); }
+  LogFootprint footprint() const { return inner_.footprint(); }
   CleanerCounters counters() const { return cleaner->status()->counters; }
 
   void create(int topic, const std::optional<CleaningPolicy>& policy) {

@@ -9,9 +9,23 @@
 #include "storage/files/number_file.h"
 
 namespace braid::storage {
+namespace {
+
+/// Among the partitions that have deleted or relocated records, because only those can have lost any to a hole.
+std::int64_t shortest_erasure_ms(const Survey& survey) {
+  std::int64_t shortest_ms = INT64_MAX;
+  for (const SurveyedPartition& partition : survey)
+    if (partition.entry.boundary.value > 0) shortest_ms = std::min(shortest_ms, erasure_ms(partition.configured));
+  return shortest_ms;
+}
+
+}  // namespace
 
 LogErasure::LogErasure(StoreAccess& access, const ShrinkingJob& shrinking)
     : access_(access), shrinking_(shrinking), inherited_(access.store().layout().drops()) {
+  for (const auto& [key, entry_end] : inherited_)
+    if (key.second == kUnknownTopics) replayed_sparse_files_.push_back(key.first);
+  std::erase_if(inherited_, [](const auto& drop) { return drop.first.second == kUnknownTopics; });
   access_.store().changes().set_segment_ms_finder([&host = access.host()](const PartitionKey& key) {
     const std::optional<CleaningPolicy> policy = host.topic_policy(key);
     return policy ? std::optional(erasure_ms(*policy)) : std::nullopt;
@@ -57,6 +71,9 @@ Result<void> LogErasure::run_round(const CleanerRound& round) {
   };
   TRY_DO(access_.host().on_lane(look));
   if (files.empty()) return protocol::ok();
+  std::erase_if(replayed_sparse_files_, [&](LogPosition file) { return !std::ranges::binary_search(files, file); });
+  if (!replayed_sparse_files_.empty())
+    deadlines_.note_files(replayed_sparse_files_, shortest_erasure_ms(survey), now_ms);
   const std::int64_t slack_ms = std::max(round.settings.retention_interval_ms, kErasureMarginMs);
   deadlines_.finish_round({survey, files, spares_, inherited_, now_ms, slack_ms});
   inherited_.clear();

@@ -50,7 +50,8 @@ class LogErasure final : public CleanerJob {
   bool has_checked_retention_ = false;
   bool has_failed_to_store_ = false;
   LogDeadlines deadlines_;
-  FileDrops inherited_;  // until the first round
+  FileDrops inherited_;                             // until the first round
+  std::vector<LogPosition> replayed_sparse_files_;  // see kUnknownTopics
   std::vector<SpareFile> spares_;
   RepeatedWarning overdue_warning_{kShortfallLogIntervalMs};
   RepeatedWarning segment_warning_{kShortfallLogIntervalMs};

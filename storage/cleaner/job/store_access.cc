@@ -45,7 +45,7 @@ Result<ScanStep> visit_batches(const ReadBatches& found, const StoreAccess::Visi
 bool is_shutdown(const boost::system::error_code& error) { return error == boost::system::errc::operation_canceled; }
 
 Result<void> StoreAccess::update_shared_files(std::vector<SharedFile>& files) {
-  const LayoutSpace& layout = store_.layout();
+  LayoutSpace& layout = store_.layout();
   const std::vector<SharedFile> known = std::exchange(files, {});
   std::vector<SharedFile> current;
   TRY_DO(host_.on_lane([&] { current = layout.shared_files(); }));
@@ -57,6 +57,7 @@ Result<void> StoreAccess::update_shared_files(std::vector<SharedFile>& files) {
     const Result<SharedFile> loaded = file.active ? file : is_known ? *before : layout.load(file);
     if (loaded.has_value()) {
       files.emplace_back(*loaded).living = file.living;
+      if (!is_known && loaded->hole_bytes > 0) TRY_DO(host_.on_lane([&] { layout.note_holes(*loaded); }));
     } else if (!is_missing(loaded.error())) {  // a missing one has just been freed
       outcome = loaded.error();
     }

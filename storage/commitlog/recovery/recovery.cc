@@ -290,7 +290,7 @@ Result<void> Recovery::restore_drops() {
   }
   ShardState& state = reading_->state;
   for (const auto& [key, entry_end] : *stored) {
-    if (entry_end > end_ || !state.files().contains(key.first)) continue;
+    if ((entry_end > end_ && key.second != kUnknownTopics) || !state.files().contains(key.first)) continue;
     LogPosition& latest = state.drops()[key];
     latest = std::max(latest, entry_end);
   }

@@ -98,6 +98,11 @@ void LogFiles::note_early_end(LogPosition end) {
   skipped_bytes_ += bytes - std::exchange(states_[geometry_.file_of(end)].skipped_bytes, bytes);
 }
 
+void LogFiles::note_holes(LogPosition file, std::int64_t bytes) {
+  const std::lock_guard lock(mutex_);
+  skipped_bytes_ += bytes - std::exchange(states_[file].hole_bytes, bytes);
+}
+
 void LogFiles::note_closed(LogPosition filler) {
   const std::lock_guard lock(mutex_);
   states_[geometry_.file_of(filler)].filler = filler;
@@ -120,7 +125,7 @@ void LogFiles::note_freed(LogPosition file) {
   State& known = states_[file];
   protocol::check(known.stage != Stage::kRetired, "a file is freed before it is retired");
   known.stage = Stage::kFreed;
-  skipped_bytes_ -= std::exchange(known.skipped_bytes, 0);
+  skipped_bytes_ -= std::exchange(known.skipped_bytes, 0) + std::exchange(known.hole_bytes, 0);
 }
 
 Result<void> LogFiles::retire(LogPosition file, std::optional<std::int64_t> pooled_bytes) {

@@ -31,12 +31,13 @@ class LogFiles final : public PassingFileSystem {
     kFreed,    // the log says so; a checkpoint may still need the file
     kRetired,  // it can no longer be opened, and is being deleted or is in the pool
   };
-  /// What is known about a file without reading it. A file of an earlier run has only its stage and skipped bytes.
+  /// What is known about a file without reading it. A file of an earlier run has only its stage and sizes.
   struct State {
     Stage stage = Stage::kInLog;
     std::optional<std::int64_t> created_ms = {};  // the append time of its first entry
     std::optional<LogPosition> filler = {};       // once it is closed, unless an entry has filled it exactly
     std::int64_t skipped_bytes = 0;               // the positions that it lacks because it ends early
+    std::int64_t hole_bytes = 0;                  // as last measured
     // These two hold until the bytes after the filler have been cleared.
     std::optional<LogPosition> reused_from = {};
     bool is_rolled = false;  // closed on request, however many blocks were left
@@ -54,13 +55,14 @@ class LogFiles final : public PassingFileSystem {
   OpenFiles& cached() { return cached_; }
 
   State state(LogPosition file) const;
-  /// The sum of State::skipped_bytes over the closed files of the log that ends at `log_end`.
+  /// The sum of State::skipped_bytes and hole_bytes over the closed files of the log that ends at `log_end`.
   std::int64_t skipped_bytes(LogPosition log_end) const;
   /// The freed files that still exist, and the reused ones that have not been cleared.
   std::vector<SpareFile> spare_files(LogPosition log_end) const;
 
   void note_created(LogPosition file, std::int64_t created_ms);
   void note_early_end(LogPosition end);
+  void note_holes(LogPosition file, std::int64_t bytes);
   void note_closed(LogPosition filler);
   void note_rolled(LogPosition file);
   void note_cleared(LogPosition file);

@@ -68,7 +68,9 @@ void ShardState::apply(const EntryHeader& header, ByteView payload, std::span<co
     case EntryType::kFileFreed:
       return free_file(LogPosition{header.base.value});
     case EntryType::kSyncMark:
-      has_met_placeholder_ = has_met_placeholder_ || header.size_bytes > kEntryHeaderBytes;
+      if (header.size_bytes == kEntryHeaderBytes) return;
+      has_met_placeholder_ = true;
+      drops_[{geometry_.file_of(header.position), kUnknownTopics}] = LogPosition{INT64_MAX};
       return;
     case EntryType::kFiller:
       return;
