@@ -89,6 +89,7 @@ void SimulatedSite::start_broker(const std::string& lost) {
       {"transaction.abort.timed.out.transaction.cleanup.interval.ms", "500"}};
   if (scenario.layout == "commitlog" && !scenario.relocates_scattered)
     settings.emplace_back("commitlog.relocate", "space");
+  if (scenario.layout == "commitlog") settings.emplace_back("consumequeue.copy.files.max", "1000");
   if (!lost.empty()) settings.emplace_back("log.dirs.lost", lost);
   // The broker refuses to start if its metadata directory does not respond within log.dir.failure.timeout.ms.
   const bool had_stalls = volumes.stalls().set_enabled(false);
