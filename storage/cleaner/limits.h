@@ -68,8 +68,9 @@ inline constexpr std::int64_t kCleanerStepMs = 500;
 
 /// The jobs that write segments commit after each step, and a step ends after this many partitions.
 inline constexpr std::size_t kPartitionsPerCommit = 2048;
-/// A sweep of the log holds this much for each of its partitions, within one and one and a half ranges of compaction.
-/// It writes the fullest partitions first, so the average copy is about twice as large.
+/// A sweep of the log holds this much for each of its partitions, within one and a half times the memory of a range of
+/// compaction, and takes no more partitions than get half of it. It writes the fullest partitions first, so the average
+/// copy is about twice as large.
 inline constexpr std::int64_t kHeldBytesPerPartition = std::int64_t{48} << 10;
 /// That memory is allocated in pieces of this size, which does not fragment it.
 inline constexpr std::size_t kHeldPieceBytes = std::size_t{8} << 10;

@@ -296,6 +296,20 @@ TEST_F(Neighbours, LeaveASparseFileInTimeAfterAReplayHasForgottenWhoseSecondCopi
   expect_quiet_records();
 }
 
+TEST_F(Neighbours, AreCommittedOnceEachOnASmallDiskAndWithLittleMemory) {
+  constexpr std::int64_t kPartitions = 1500;
+  disk.set_capacity(128 * kMiB);
+  world.cleaner_settings.range_bytes_max = kMiB;
+  open(6 * kMiB, kPartitions);
+  world.create(kBusy, CleaningPolicy{.segment_ms = kSecondMs});
+  interleave(1, 100, 16 * kPartitions);
+  delete_busy_topic();
+  const std::int64_t before = syncs();
+  world.clean(kSecondMs, 5);
+  EXPECT_EQ(world.store->table().entry(quiet_id(kPartitions - 1)).boundary.value, 16);
+  EXPECT_LE(syncs() - before, 2 * kPartitions + 200);
+}
+
 TEST_F(Neighbours, AreNotMovedIntoTheLastInodes) {
   volume.total_inodes = 10'000;
   volume.available_inodes = 4000;

@@ -279,6 +279,7 @@ DiskPressure StoreAccess::disk_pressure() {
 void StoreAccess::configure(const CleanerSettings& settings) {
   const DiskPressure disk = disk_pressure();
   range_bytes_ = std::min(std::max(disk.total_bytes / kRangesPerDisk, kRangeBytesMin), settings.range_bytes_max);
+  memory_bytes_ = settings.range_bytes_max;
   surveyed_spans_max_ = settings.surveyed_spans_max;
   const double bytes_per_second = disk.eager ? 0 : settings.bytes_per_second_max;
   if (std::exchange(bytes_per_second_, bytes_per_second) != bytes_per_second) owed_ms_ = 0;

@@ -107,6 +107,8 @@ class StoreAccess {
   void configure(const CleanerSettings& settings);
   /// The size of a range of compaction, and the most that one step writes.
   std::int64_t range_bytes() const { return range_bytes_; }
+  /// What a range would be on a large disk, as the memory allows.
+  std::int64_t memory_bytes() const { return memory_bytes_; }
 
   /// A job accounts for its I/O with spend() and returns once the step is over. It does some work in every step.
   void begin_step();
@@ -158,6 +160,7 @@ class StoreAccess {
   std::size_t partition_count_ = 0;     // in the last survey
   std::size_t growing_count_ = 0;       // of those, the ones that are large enough to need new files soon
   std::int64_t range_bytes_ = 0;
+  std::int64_t memory_bytes_ = 0;
   std::int64_t step_bytes_ = 0;
   protocol::Instant step_end_ = {};
   double bytes_per_second_ = 0;

@@ -47,15 +47,18 @@ Result<void> RelocationJob::begin_sweep() {
   std::vector<PartitionMove*> moves;
   sweep_bytes_ = 0;
   // Holes can follow a part of a file only if all of its partitions have moved up to the same position.
-  while (!planned_.empty() && (moves_part_of_file_ || moves.size() < kSweptPartitionsMax)) {
+  const std::int64_t memory_bytes = access_.memory_bytes() + access_.memory_bytes() / 2;
+  std::int64_t needed_bytes = 0;
+  while (!planned_.empty() &&
+         (moves_part_of_file_ || (moves.size() < kSweptPartitionsMax && needed_bytes < memory_bytes))) {
     SurveyedPartition partition = planned_.take();
     if (partition.id == compaction_.moved_partition()) continue;
     const Target& target = targets_.at(partition.id);
     sweep_bytes_ += target.bytes;
-    moves.push_back(&sweep_.emplace_back(PartitionMove{std::move(partition), target.boundary}));
+    needed_bytes += std::min(target.bytes, kHeldBytesPerPartition / 2);
+    moves.push_back(&sweep_.emplace_back(PartitionMove{std::move(partition), target.boundary, target.bytes}));
   }
-  const std::int64_t range_bytes = access_.range_bytes();
-  held_bytes_max_ = std::clamp(std::ssize(moves) * kHeldBytesPerPartition, range_bytes, range_bytes + range_bytes / 2);
+  held_bytes_max_ = std::clamp(std::ssize(moves) * kHeldBytesPerPartition, access_.range_bytes(), memory_bytes);
   TRY_DO(access_.visit_each(moves.size(), [&](std::size_t index) {
     PartitionMove& move = *moves[index];
     move.is_readable = access_.is_current(move.partition);

@@ -13,7 +13,8 @@ namespace braid::storage {
 void PartitionMove::hold(const protocol::RecordBatch& batch) {
   const ByteView bytes = batch.bytes();
   if (batches.empty() || batches.back().capacity() - batches.back().size() < bytes.size()) {
-    batches.emplace_back().reserve(std::max(kHeldPieceBytes, bytes.size()));
+    const auto piece_bytes = std::min(kHeldPieceBytes, static_cast<std::size_t>(planned_bytes));
+    batches.emplace_back().reserve(std::max(piece_bytes, bytes.size()));
     held_bytes += static_cast<std::int64_t>(batches.back().capacity());
   }
   batches.back().insert(batches.back().end(), bytes.begin(), bytes.end());

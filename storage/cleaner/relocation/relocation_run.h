@@ -12,7 +12,8 @@ namespace braid::storage {
 /// One partition's part of a relocation.
 struct PartitionMove {
   SurveyedPartition partition = {};
-  Offset boundary = {};  // the planned one
+  Offset boundary = {};            // the planned one
+  std::int64_t planned_bytes = 0;  // about; it keeps the memory of a small move small
   std::vector<Bytes> batches =
       {};                       // whole ones that were read in advance, from the partition's boundary at that time on
   std::int64_t held_bytes = 0;  // the memory that they take

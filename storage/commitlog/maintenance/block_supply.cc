@@ -87,7 +87,7 @@ std::size_t BlockSupply::pool_capacity() const {
   for (const LogPosition file : shard_.state.files()) {
     if (live_files == shard_.options.pooled_files_max * kLiveFilesPerPooledFile) break;
     const SliceTotals living = shard_.state.living_in(file);
-    live_files += living.bytes + living.entries * kEntryHeaderBytes >= file_bytes() / 4 ? 1 : 0;
+    if (living.bytes + living.entries * kEntryHeaderBytes >= file_bytes() / 4) ++live_files;
   }
   return std::min(1 + live_files / kLiveFilesPerPooledFile, shard_.options.pooled_files_max);
 }

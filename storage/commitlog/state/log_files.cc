@@ -110,7 +110,7 @@ void LogFiles::note_closed(LogPosition filler) {
 
 void LogFiles::note_rolled(LogPosition file) {
   const std::lock_guard lock(mutex_);
-  states_[file].is_rolled = true;
+  states_[file].is_rolled = states_[file].was_rolled = true;
 }
 
 void LogFiles::note_cleared(LogPosition file) {
@@ -155,7 +155,7 @@ bool LogFiles::is_reusable(LogPosition file, std::int64_t pooled_bytes) {
   const State known = state(file);
   if (is_used(file) || known.reused_from) return false;
   // Erasure rolls the log past a reused file. If the files that this closes were reused too, it would never end.
-  if (known.filler && geometry_.place_in_file(*known.filler) < pooled_bytes / 2) return false;
+  if (known.was_rolled) return false;
   const auto opened = PassingFileSystem::open(log_file_path(file), {.mode = OpenMode::kRead});
   if (opened.has_error()) return false;
   const auto size = (*opened)->size();

@@ -38,6 +38,7 @@ class LogFiles final : public PassingFileSystem {
     std::optional<LogPosition> filler = {};       // once it is closed, unless an entry has filled it exactly
     std::int64_t skipped_bytes = 0;               // the positions that it lacks because it ends early
     std::int64_t hole_bytes = 0;                  // as last measured
+    bool was_rolled = false;
     // These two hold until the bytes after the filler have been cleared.
     std::optional<LogPosition> reused_from = {};
     bool is_rolled = false;  // closed on request, however many blocks were left

@@ -42,8 +42,9 @@ TEST_F(FreedLogFile, IsPooledOnceItsHandlesAreGone) {
   EXPECT_EQ(files_.pool_size(), 1U);
 }
 
-TEST_F(FreedLogFile, IsNotPooledIfItWasClosedMostlyEmpty) {
-  files_.note_closed(LogPosition{kSuperblockBytes});
+TEST_F(FreedLogFile, IsNotPooledIfARollHasClosedIt) {
+  files_.note_rolled(kFirst);
+  files_.note_cleared(kFirst);
   retire();
   EXPECT_EQ(files_.pool_size(), 0U);
 }
