@@ -114,7 +114,7 @@ inline constexpr std::int64_t kPunchesPerLogFileMax = 32;
 /// An open transaction keeps retention from deleting at most this much of its partition.
 inline constexpr std::int64_t kHeldByTransactionBytesMax = std::int64_t{16} << 20;
 
-/// Inodes are set aside for the files of a partition once it has this size. Smaller ones may never get any.
+/// A smaller partition counts as quiet. It may never get files of its own, so no inodes are set aside for it.
 inline constexpr std::int64_t kGrowingPartitionBytesMin = std::int64_t{32} << 10;
 
 /// Above this disk usage the cleaner relocates sooner and ignores its throttle.
@@ -126,8 +126,10 @@ inline constexpr std::int64_t kRelocationSlackBytes = std::int64_t{2} << 20;
 /// The active CommitLog file is rolled early only to free at least this much: on a nearly full disk, and otherwise.
 inline constexpr std::int64_t kUrgentRollBytesMin = std::int64_t{1} << 20;
 inline constexpr std::int64_t kIdleRollBytesMin = std::int64_t{16} << 20;
-/// On a disk with enough space, a file is given up early only if it has this many dead bytes for each live one.
+/// On a disk with enough space, a file is given up early only if it has this many dead bytes for each live one,
+/// or the second number for each byte of a quiet partition.
 inline constexpr std::int64_t kDeadBytesPerLiveByte = 100;
+inline constexpr std::int64_t kDeletedBytesPerQuietByte = 4;
 
 /// The planner looks at the partitions of an unchanged file again after this share of its age, or after an hour.
 inline constexpr std::int64_t kFileAgesPerVerdict = 16;

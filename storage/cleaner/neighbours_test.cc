@@ -187,6 +187,16 @@ TEST_F(Neighbours, KeepTheirFilesSparseOnAnAmpleDiskAndAcrossARestart) {
   expect_quiet_records();
 }
 
+TEST_F(Neighbours, DoNotKeepADeletedTopicInTheActiveFile) {
+  open(64 * kMiB, 2000);
+  world.create(kBusy, CleaningPolicy{});
+  interleave(20 * kMiB, kMiB, 200);
+  delete_busy_topic();
+  world.clean(kSecondMs, 4);
+  EXPECT_LT(log_bytes(), 4 * kMiB);
+  EXPECT_EQ(world.counters().relocated_bytes, 0);
+}
+
 TEST_F(Neighbours, AreMovedIfTheyAreFewerThanTheRunsBetweenThemAreWorth) {
   open(4 * kMiB, 10);
   world.create(kBusy, CleaningPolicy{});

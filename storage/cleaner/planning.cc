@@ -32,7 +32,7 @@ Result<void> PlanningJob::run_round(const CleanerRound& round) {
                        .uptime_ms = round.seen.uptime_ms,
                        .retention_interval_ms = round.settings.retention_interval_ms,
                        .retention_checked_ms = round.checks.retention_checked_ms};
-  state.punches_holes = (state.has_refused || files.size() > 1 || state.disk.eager) && punching_.is_supported();
+  state.punches_holes = !files.empty() && punching_.is_supported();
   const auto look = [&] {
     state.disk.reserve_bytes = layout.reserve_bytes();
     state.resuming_bytes = layout.resuming_bytes(state.disk.total_bytes) + kRelocationSlackBytes;

@@ -80,7 +80,7 @@ TEST(TieringMachine, ANewLeaderDoesNotCountUploadedLocalRecordsAgain) {  // faul
   // The ten records above the remote end may have 10 bytes, although the estimate is 505.
   const auto spans = [] { return std::vector<storage::Span>{{.end = Offset{20}, .bytes = 1010}}; };
   TieringMachine machine = new_machine();
-  TieringFacts facts{remote, settings, {.bytes = 1000}, {}, Offset{20}, Offset{20}};
+  TieringFacts facts{remote, settings, {{.bytes = 1000}}, {}, Offset{20}, Offset{20}};
   EXPECT_EQ(machine.observe(facts, spans), Task::kNone);
   EXPECT_EQ(machine.backlog().bytes(0), 505);
   facts.appended_bytes = 100;
@@ -189,7 +189,7 @@ TEST_F(TieringTasks, AGapDoesNotStopUploadsButStopsDeletionsUntilTheStartPassesI
   EXPECT_TRUE(has_gap(state));
   const TieringSettings settings{.upload_bytes = 1};
   const auto task = [&] {
-    return new_machine().observe({state, settings, {.bytes = 0}, Offset{20}, Offset{20}, Offset{20}}, no_spans);
+    return new_machine().observe({state, settings, {{.bytes = 0}}, Offset{20}, Offset{20}, Offset{20}}, no_spans);
   };
   EXPECT_EQ(task(), Task::kNone);
   state = with_start(state, Offset{15});

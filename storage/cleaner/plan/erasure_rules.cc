@@ -65,8 +65,10 @@ class DueFiles {
       if (is_due_now ? use.file.active : state_.now_ms >= begin_ms - 2 * partitions_ms)
         due_soon.emplace_back(&use, deadline->second);
     }
-    if (wanted_.empty()) return;
+    if (wanted_.empty() || due_soon.empty()) return;
+    Boundaries due = wanted_;
     for (const auto& [use, deadline_ms] : due_soon) move_lasting(*use, deadline_ms);
+    if (!cost_of(state_.survey, wanted_).fits(spare_bytes(state_), state_.disk)) wanted_ = std::move(due);
   }
 
   std::int64_t copy_work_ms(std::int64_t bytes) const {

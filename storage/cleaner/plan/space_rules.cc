@@ -222,8 +222,12 @@ class WastefulFiles {
     if (is_full_ && dead_bytes >= kUrgentRollBytesMin &&
         active.live_bytes() < std::min(live_bytes_max_when_full(active), room_bytes_))
       return true;
-    return dead_bytes >=
-           std::max({kIdleRollBytesMin, 8 * active.internal_bytes, kDeadBytesPerLiveByte * active.user_bytes});
+    if (dead_bytes < std::max(kIdleRollBytesMin, 8 * active.internal_bytes)) return false;
+    // Holes spare quiet partitions the move, so their records count much less.
+    const bool may_get_holes = state_.punches_holes && !state_.disk.has_inexact_blocks &&
+                               dead_bytes - active.duplicate_bytes >= kDeletedBytesPerQuietByte * active.user_bytes;
+    const std::int64_t quiet_bytes = may_get_holes ? active.file.living.spans * kGrowingPartitionBytesMin : 0;
+    return dead_bytes >= kDeadBytesPerLiveByte * (active.user_bytes - quiet_bytes);
   }
 
   /// "Soon" is within as long again as the file has existed. Where all topics have one retention, a file with expired
