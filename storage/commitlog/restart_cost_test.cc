@@ -103,5 +103,15 @@ TEST(RestartCost, SearchesWrittenBlocksBehindTheEndForEntriesOnlyOnce) {
   EXPECT_EQ(second.scanned_bytes(), static_cast<std::int64_t>(kScanWindowBytesMin));
 }
 
+TEST(LogScan, ASearchThatEndsWithinASuperblockReadsNothingBeyondIt) {
+  MemoryFileSystem disk;
+  constexpr LogGeometry kGeometry{16 * kMiB};
+  ASSERT_TRUE(disk.make_directory("commitlog").has_value());
+  ASSERT_TRUE(prepare_blocks(disk, next_preparation(kGeometry, {}, kMiB, {}, 1)).has_value());
+  LogScan scan(disk, kGeometry, 1, {LogPosition{0}});
+  EXPECT_FALSE(scan.next(LogPosition{0}, LogPosition{kSuperblockBytes / 2}));
+  EXPECT_EQ(scan.scanned_bytes(), 0);
+}
+
 }  // namespace
 }  // namespace braid::storage::restart_cost_test

@@ -110,8 +110,10 @@ LogScan::Found LogScan::at(LogPosition position) {
 std::optional<LogScan::Found> LogScan::next(LogPosition from, LogPosition to) {
   LogPosition at_position = from;
   while (at_position < to) {
-    if (geometry_.place_in_file(at_position) < kSuperblockBytes)
+    if (geometry_.place_in_file(at_position) < kSuperblockBytes) {
       at_position = LogPosition{geometry_.file_of(at_position).value + kSuperblockBytes};
+      continue;  // the search may end within the superblock
+    }
     const bool is_skipped = skipped_.begin <= at_position && at_position < skipped_.end;
     if (const LogPosition data = is_skipped ? skipped_.end : skip_hole(at_position); data > at_position) {
       at_position = data;
