@@ -24,6 +24,7 @@ class VerifyPartitions : public CleanedStoreTest {
       world.create(topic, CleaningPolicy{});
       fill(topic, 10, kIndexedValueBytes, 1);
     }
+    fill(2, 100, kIndexedValueBytes, 1);  // a smaller volume would not count as full with one free block
   }
 
   /// A trim commits the partition's catalog entry. The disk has space for that entry, but not for the indexes.

@@ -222,7 +222,9 @@ TEST_P(CatalogDamage, AStartRewritesACatalogWithSupersededDamage) {
 }
 
 TEST_P(CatalogDamage, AnEntryOfAnUnknownOwnerMakesOnlyThePartitionsWithoutALaterOneDoubtful) {
-  const StoredEntry& zeroed = entries[entries.size() - 3];
+  const auto last_compacted = std::ranges::find(entries.rbegin(), entries.rend(), CleanedStore::topic_id(kCompacted),
+                                                [](const StoredEntry& entry) { return entry.key.topic; });
+  const StoredEntry& zeroed = *std::next(last_compacted);
   expect_ok(disk.damage(catalog_path(), zeroed.position, Bytes(zeroed.bytes)));
   EXPECT_EQ(world.open().error(), make_error_code(StorageErrc::corrupt));
   EXPECT_EQ(world.findings.error, "the latest entry may be damaged or lost for t2-0");
