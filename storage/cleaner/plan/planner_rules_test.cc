@@ -143,6 +143,22 @@ TEST(Planner, PausesTheRewritesThatDoNotFreeTheirFileUnlessRecordsAreRefused) {
   EXPECT_EQ(rewrites_in_100_seconds(false, true), 100);
 }
 
+// Otherwise an idle broker could rewrite its internal topics for ever.
+TEST(Planner, DoesNotRewriteIfThatPinsAsMuchAsItFrees) {
+  const auto rewrites = [](std::int64_t remaining_bytes, std::int64_t user_bytes) {
+    std::vector<FileUse> files = internally_pinned_file(0, kFileBytes / 4);
+    files[1].file.bytes = kFileBytes - remaining_bytes;
+    files[1].file.remaining_bytes = remaining_bytes;
+    files[1].user_bytes = user_bytes;
+    const std::map<LogPosition, std::int64_t> deadlines;
+    const Survey survey;
+    return plan_cleaning({.survey = survey, .deadlines = deadlines, .files = files}, {}).rewrites_internal_topics;
+  };
+  EXPECT_TRUE(rewrites(kFileBytes / 3, 0));
+  EXPECT_FALSE(rewrites(kFileBytes / 5, 0));
+  EXPECT_TRUE(rewrites(kFileBytes / 5, kFileBytes / 2));
+}
+
 TEST(Planner, DoesNotRewriteForAFileThatOnlyAnImmovablePartitionKeeps) {
   constexpr std::int64_t kNowMs = 1'700'000'000'000;
   const auto rewrites = [](std::int64_t immovable_bytes, bool is_overdue) {

@@ -89,8 +89,10 @@ class WastefulFiles {
     consider_costly_files_together();
     limit_sparse_files();
     for (const FileUse* const use : reviewed_) request_file(*use, plan_);
+    // A reserve that has been released is restored while the moves run, from the space that they count on.
+    const std::int64_t restored_bytes = state_.disk.reserve_bytes == 0 ? state_.resuming_bytes : 0;
     plan_.needs_reserve =
-        !planned_.empty() && cost_.space_bytes() + kRelocationSlackBytes > state_.disk.available_bytes;
+        !planned_.empty() && cost_.space_bytes() + kRelocationSlackBytes + restored_bytes > state_.disk.available_bytes;
     // The part that has just moved is punched before the next one moves.
     if (split_file_ || !is_punched(plan_.memory.split_file)) plan_.memory.split_file = split_file_;
     if (planned_.empty() && split_file_ && plan_.punched_files.empty()) plan_part_of_file();
@@ -121,6 +123,10 @@ class WastefulFiles {
       pinned_bytes += use.file.bytes;
       if (!oldest) oldest = use.file.position;
     }
+    // A rewrite that overflows an active file without user records leaves that file pinned in its turn.
+    const FileUse& last = state_.files.back();
+    if (last.user_bytes == 0 && internal_bytes > last.file.remaining_bytes)
+      pinned_bytes -= last.file.bytes + last.file.remaining_bytes;
     if (oldest && internal_bytes < paying_bytes(pinned_bytes, is_eager())) rewrite_to_free(*oldest);
   }
 
