@@ -151,6 +151,14 @@ void log(LogLevel level, std::string_view component, std::string_view message, s
   to.logger->log(to_spdlog(level), spdlog::string_view_t(text.data(), text.size()));
 }
 
+void log_data_loss(LogLevel level, std::string_view component, std::string_view message,
+                   std::initializer_list<LogField> fields) {
+  if (!log_is_on(level)) return;
+  const Output& to = output();
+  const std::string text = render_fields(to.format, component, message, {fields.begin(), fields.size()});
+  to.writer->add_essential(line_of(to.format, to_spdlog(level), std::nullopt, text));
+}
+
 std::string format_log_line(LogFormat format, protocol::WallTime time, std::string_view rendered_fields) {
   return line_of(format, spdlog::level::info, time, rendered_fields);
 }

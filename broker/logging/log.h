@@ -21,6 +21,10 @@ void start_logging(LogFormat format, LogLevel level, bool colours);
 /// it, see LogWriter. Callers that an outsider can drive limit their own rate.
 void log(LogLevel level, std::string_view component, std::string_view message,
          std::initializer_list<LogField> fields = {});
+/// For a line that names a partition's lost or discarded records. It is queued with the audit lines, whose bound holds
+/// one for each partition of a broker.
+void log_data_loss(LogLevel level, std::string_view component, std::string_view message,
+                   std::initializer_list<LogField> fields);
 
 /// Before the program ends: waits for the last lines to leave, kLogFlushMsMax at most.
 void finish_logging();

@@ -6,7 +6,8 @@ namespace braid::broker {
 
 void report_lost_records(const TopicImage& topic, std::int32_t index, const DirectoryLedger::Location& place) {
   if (has_other_replicas(topic, index)) return;
-  log(LogLevel::kError, "storage",
+  log_data_loss(
+      LogLevel::kError, "storage",
       place.store == nullptr
           ? "a partition's records are lost, because log.dirs.lost lists the directory of its only replica"
           : "a partition's records are lost, because log.partitions.lost lists its only replica",
@@ -15,12 +16,12 @@ void report_lost_records(const TopicImage& topic, std::int32_t index, const Dire
 
 void report_partial_copy(const storage::PartitionView& copy, const std::string& directory) {
   if (copy.start == copy.end) return;
-  log(LogLevel::kError, "storage",
-      "continuing a lost partition from the partial copy of a move; any later records are lost",
-      {{"topic", std::string(copy.name)},
-       {"partition", std::to_string(copy.queue.value)},
-       {"first_lost_offset", std::to_string(copy.end.value)},
-       {"directory", directory}});
+  log_data_loss(LogLevel::kError, "storage",
+                "continuing a lost partition from the partial copy of a move; any later records are lost",
+                {{"topic", std::string(copy.name)},
+                 {"partition", std::to_string(copy.queue.value)},
+                 {"first_lost_offset", std::to_string(copy.end.value)},
+                 {"directory", directory}});
 }
 
 void report_missing_partition(const TopicImage& topic, std::int32_t index, const DirectoryLedger::Location& place) {

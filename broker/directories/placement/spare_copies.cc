@@ -271,14 +271,14 @@ asio::awaitable<Result<SpareState>> SpareCopies::save(Place place, HostedStore& 
     const Result<StoredCopy::SavedFile> saved = co_await copy.save_file(*from);
     if (saved.has_error()) co_return saved.error();
     if (saved->bytes > 0)
-      log(LogLevel::kError, "storage",
-          "set aside records that the partition in use does not have (see `braid inspect set-aside`)",
-          {{"topic", topic},
-           {"partition", std::to_string(place.first.second)},
-           {"start_offset", std::to_string(from->value)},
-           {"end_offset", std::to_string(saved->end.value)},
-           {"file", directory + "/shard-0/" + saved->path},
-           {"bytes", std::to_string(saved->bytes)}});
+      log_data_loss(LogLevel::kError, "storage",
+                    "set aside records that the partition in use does not have (see `braid inspect set-aside`)",
+                    {{"topic", topic},
+                     {"partition", std::to_string(place.first.second)},
+                     {"start_offset", std::to_string(from->value)},
+                     {"end_offset", std::to_string(saved->end.value)},
+                     {"file", directory + "/shard-0/" + saved->path},
+                     {"bytes", std::to_string(saved->bytes)}});
     file_bytes_[store.index()] += saved->bytes;
     from = saved->end;
   }

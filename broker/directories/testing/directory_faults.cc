@@ -223,7 +223,11 @@ void DirectoryFaults::restore_secondary() {
   const std::string path = choose_secondary();
   Backup backup = back_up(path);
   site_.pause(milliseconds(1500));
-  const bool keeps_running = site_.random.chance(1, 3);
+  // A directory that is being opened could miss the unmount, and would go online with the volume that was replaced.
+  const auto is_online = [&](const LogDirectory& each) { return each.path == path && each.store != nullptr; };
+  const Node* const node = site_.broker.node();
+  const bool keeps_running =
+      site_.random.chance(1, 3) && node != nullptr && std::ranges::any_of(node->stores.directories(), is_online);
   if (keeps_running) {
     site_.volumes.disk(path).mounted = false;
     pass_time(milliseconds(1500));

@@ -239,10 +239,7 @@ class DirectorySimulation {
       if (!poll_until(is_stable, kRecoveryPatience)) report_violation("every transaction ends", partition.text());
     }
     const std::string journal = own_journal(journal_begin_);
-    std::set<NamedPartition> reported = partitions_reported_lost(journal);
-    // The log's queue holds the reports of about 5,000 partitions. The broker only counts the lines beyond that.
-    if (reported.contains({kQuietTopic, 0}) && journal.find("log lines were dropped") != std::string::npos)
-      reported.insert(site_.quiet_partitions.begin(), site_.quiet_partitions.end());
+    const std::set<NamedPartition> reported = partitions_reported_lost(journal);
     const History::Evidence evidence{
         [&](const NamedPartition& partition) { return reported.contains(partition); },
         [&](const NamedPartition& partition, std::uint64_t serial) { return is_set_aside(partition, serial); }};

@@ -67,7 +67,8 @@ class EventSummary {
 
 void log_lossy_election(const PartitionTransition& transition) {
   const LossyElection& election = transition.after.last_lossy_election;
-  log(LogLevel::kWarning, "metadata",
+  log_data_loss(
+      LogLevel::kWarning, "metadata",
       election.unclean
           ? "unclean leader election: records from this offset on may be lost"
           : "elected the longest log, as no replica is known to be complete: records from this offset on may be lost",
@@ -79,7 +80,8 @@ void log_lossy_election(const PartitionTransition& transition) {
 }
 
 void log_refused_leader(const PartitionTransition& transition) {
-  log(LogLevel::kError, "metadata",
+  log_data_loss(
+      LogLevel::kError, "metadata",
       "a follower has committed records that its leader has lost; what that leader accepted since will be discarded",
       {{"topic", transition.topic.name},
        {"partition", std::to_string(transition.index)},

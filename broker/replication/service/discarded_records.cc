@@ -87,17 +87,19 @@ asio::awaitable<void> DiscardedRecords::save_one(ReplicaKey key, Offset from) {
   }
   const std::string file = saved.bytes > 0 ? path : std::string("none");
   if (outcome.has_value()) {
-    log(LogLevel::kWarning, "replication", "saved records that an election has lost, before removing them from the log",
-        {{"topic", topic},
-         {"partition", std::to_string(key.index)},
-         {"start_offset", std::to_string(from.value)},
-         {"end_offset", std::to_string(end.value)},
-         {"file", file},
-         {"bytes", std::to_string(saved.bytes)}});
+    log_data_loss(LogLevel::kWarning, "replication",
+                  "saved records that an election has lost, before removing them from the log",
+                  {{"topic", topic},
+                   {"partition", std::to_string(key.index)},
+                   {"start_offset", std::to_string(from.value)},
+                   {"end_offset", std::to_string(end.value)},
+                   {"file", file},
+                   {"bytes", std::to_string(saved.bytes)}});
     co_return;
   }
   const bool lacks_space = outcome.error() == make_error_code(StorageErrc::disk_full);
-  log(LogLevel::kError, "replication", "cannot save all records that an election has lost; removing them from the log",
+  log_data_loss(
+      LogLevel::kError, "replication", "cannot save all records that an election has lost; removing them from the log",
       {{"topic", topic},
        {"partition", std::to_string(key.index)},
        {"start_offset", std::to_string(from.value)},
