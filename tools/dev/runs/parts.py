@@ -75,10 +75,10 @@ def random_test(title: str, program: str, tests: str) -> Part:
     return single(Job(title, [str(RELEASE / program), f"--gtest_filter={tests}"], {"BRAID_FULL": "1"}, RELEASE, summary=seed_and_counts))
 
 
-def script(title: str, path: str, *arguments: str, **environment: str) -> Part:
+def script(title: str, path: str, *arguments: str, is_timed: bool = False, **environment: str) -> Part:
     """The long version of a test that starts processes. The files that it keeps after a failure are in build/logs."""
     variables = {"BRAID_FULL": "1", "BRAID_LOOPS": "3", "BRAID_LAYOUT": "commitlog", **PROGRAMS, **PROGRAMS_OF_SCRIPTS.get(path, {}), **environment}
-    return single(Job(title, [SYSTEM_PYTHON, "-B", str(TESTS / path), *arguments], variables, LOGS))
+    return single(Job(title, [SYSTEM_PYTHON, "-B", str(TESTS / path), *arguments], variables, LOGS, alone=is_timed))
 
 
 def alone(title: str, path: str, *arguments: str, summary: Callable[[str], str] = last_line) -> Part:
@@ -157,7 +157,8 @@ FULL = {
                                       "*CleanerFaults*:AutomaticRelocation.*:RelocationSimulation.*"),
     "cleaner months": random_test("the planner over simulated months, and backlogs", "storage/cleaner_test", "*PlannerSimulation*:Backlog*"),
     "damaged catalogs": random_test("every bit of a catalog, and power loss during its rebuild", "storage/inspect_test", "*Catalog*"),
-    "quiet neighbours": alone("the cleaner beside up to 30,000 quiet partitions, on the modelled volume", "retention/neighbours_test.py"),
+    "quiet neighbours": script("the cleaner beside up to 30,000 quiet partitions, on the modelled volume", "retention/neighbours_test.py",
+                               is_timed=True),
     "growth": registered_tests("memory and disk of a long log and of a relocation backlog", "retention.growth"),
     "producer state": script("a full disk and an idle broker with 9,000 and 30,000 partitions", "retention/producer_state_test.py"),
     "random stores": random_test("random operations on stores", "storage/store_test", "*InRandomOperations*"),
