@@ -432,6 +432,23 @@ TEST_F(Neighbours, AreShrunkWithTwoFsyncsEach) {
   expect_quiet_records();
 }
 
+TEST_F(Neighbours, WhoseDeletionsAreStillBeingMeasuredDoNotDelayAnErasure) {
+  open(64 * kMiB, 3000, {.relocate_after_ms = 0});
+  world.create(kBusy, CleaningPolicy{.relocate_after_ms = 0, .segment_ms = 10 * kSecondMs});
+  for (int round = 0; round < 2; ++round) {
+    write_to_all();
+    ASSERT_TRUE(append(world.id(kBusy), batch_of(1)));
+  }
+  world.settle();
+  world.clean(kSecondMs);
+  for (std::size_t queue = 0; queue < quiet_ends.size(); ++queue)
+    ASSERT_TRUE(world.store->trim(quiet_id(queue), Offset{1}).has_value());
+  ASSERT_TRUE(world.store->trim(world.id(kBusy), Offset{1}).has_value());
+  world.clean(kSecondMs, 12);
+  EXPECT_EQ(world.counters().shrinking_written_bytes, std::ssize(batch_of(1)));
+  EXPECT_EQ(world.view(kBusy).size_bytes, std::ssize(batch_of(1)));
+}
+
 TEST_F(Neighbours, ThatWereNeverWrittenShareAnEntryOfTheSurvey) {
   open(4 * kMiB, 100);
   world.create(kBusy, CleaningPolicy{});

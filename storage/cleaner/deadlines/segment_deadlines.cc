@@ -57,7 +57,7 @@ std::vector<SegmentDeadlines::Deadline> SegmentDeadlines::update(const Survey& s
       if (node && node.mapped().first_timestamp == span->first_timestamp) deletions_.insert(std::move(node));
       const Deletion& deletion =
           deletions_.try_emplace(key, Deletion{span->first_timestamp, now_ms, !has_begun_}).first->second;
-      if (!span->dead_bytes || policy.segment_ms == INT64_MAX) continue;
+      if (policy.segment_ms == INT64_MAX) continue;
       std::int64_t at_ms =
           segment_deadline_ms(partition, *span, deletion.seen_ms, deletion.is_inherited, now_ms, check_interval_ms);
       if (deletion.is_inherited)

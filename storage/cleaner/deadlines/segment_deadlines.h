@@ -19,11 +19,12 @@ class SegmentDeadlines {
  public:
   struct Deadline {
     std::size_t partition = 0;  // index into the survey
-    Span span = {};             // its dead_bytes are known and above zero
+    Span span = {};             // its dead_bytes are above zero, or not measured yet
     std::int64_t at_ms = 0;
   };
 
-  /// Notes the deletions since the last call, and returns the deadlines of all segments that have measured ones.
+  /// Notes the deletions since the last call, and returns the deadlines of all segments that have some.
+  /// No deadline waits for a measurement, which takes minutes after deletions in thousands of partitions.
   std::vector<Deadline> update(const Survey& survey, std::int64_t now_ms, std::int64_t check_interval_ms);
   /// The segment of this span has been replaced by a copy of the records that were live at `copied_ms`.
   void note_shrinking(PartitionId partition, const Span& span, std::int64_t copied_ms);

@@ -27,7 +27,7 @@ Result<void> ShrinkingJob::run_round(const CleanerRound& round) {
   overdue_bytes_.clear();
   for (const SegmentDeadlines::Deadline& each : deadlines)
     if (later_by(each.at_ms, check_interval_ms) < now_ms)
-      overdue_bytes_[survey[each.partition].topic_name] += each.span.dead_bytes.value_or(0);
+      overdue_bytes_[survey[each.partition].topic_name] += each.span.dead_bytes.value_or(1);
   if (!round.checks.retention) return protocol::ok();
   std::erase_if(deadlines, [&](const SegmentDeadlines::Deadline& each) { return each.at_ms > now_ms; });
   std::ranges::stable_sort(deadlines, {}, &SegmentDeadlines::Deadline::at_ms);

@@ -76,11 +76,15 @@ Result<void> Retention::measure(Survey& survey, std::int64_t now_ms, std::int64_
   if (!earlier_ms_) note_ends(survey, now_ms);
   std::deque<Measurement> measurements;
   std::vector<StoreAccess::JointScan> scans;
-  for (SurveyedPartition& partition : survey) {
-    for (const Span& span : partition.spans) {
-      if (span.dead_bytes || (allowance_bytes_ <= 0 && !may_exceed_size_limit(partition))) continue;
-      TRY_DO(measure_span(measurements.emplace_back(Measurement{partition, span, {.offset = span.begin}}), scans));
-    }
+  std::vector<std::pair<SurveyedPartition*, const Span*>> unmeasured;
+  for (SurveyedPartition& partition : survey)
+    for (const Span& span : partition.spans)
+      if (!span.dead_bytes) unmeasured.emplace_back(&partition, &span);
+  // The largest come first, so their space does not wait for thousands of small partitions.
+  std::ranges::stable_sort(unmeasured, std::greater{}, [](const auto& each) { return each.second->bytes; });
+  for (const auto& [partition, span] : unmeasured) {
+    if (allowance_bytes_ <= 0 && !may_exceed_size_limit(*partition)) continue;
+    TRY_DO(measure_span(measurements.emplace_back(Measurement{*partition, *span, {.offset = span->begin}}), scans));
   }
   TRY_DO(access_.complete_scans(std::move(scans), "measuring the size"));
   return access_.visit_each(measurements.size(), [&](std::size_t index) {
