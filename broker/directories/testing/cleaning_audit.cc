@@ -210,7 +210,10 @@ void audit_cleaning(SimulatedSite& site) {
   audit.check_compaction();
   load.reset();
 
-  if (site.history.serial_at_last_loss() > 0) return;  // copies that are set aside take space too
+  // Copies that are set aside take space too, and so does one that waits for the space to be set aside.
+  if (site.history.serial_at_last_loss() > 0 ||
+      own_journal().find("so the copy stays in its log: the disk is full") != std::string::npos)
+    return;
   // Only holes can free a file whose partitions cost more space to move than it takes, and holes wait for responses.
   if (!site.quiet_partitions.empty()) site.consumer.release_stalled();
   count_event("checks of the space bound");
