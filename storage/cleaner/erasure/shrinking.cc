@@ -29,7 +29,8 @@ Result<void> ShrinkingJob::run_round(const CleanerRound& round) {
     if (later_by(each.at_ms, check_interval_ms) < now_ms)
       overdue_bytes_[survey[each.partition].topic_name] += each.span.dead_bytes.value_or(1);
   if (!round.checks.retention) return protocol::ok();
-  std::erase_if(deadlines, [&](const SegmentDeadlines::Deadline& each) { return each.at_ms > now_ms; });
+  // The next check may come a tick late, so this one looks a tick ahead.
+  std::erase_if(deadlines, [&](const auto& each) { return each.at_ms >= now_ms + kCleanerTickMs; });
   std::ranges::stable_sort(deadlines, {}, &SegmentDeadlines::Deadline::at_ms);
   waiting_.clear();
   for (const SegmentDeadlines::Deadline& each : deadlines) waiting_.push_back({survey[each.partition], each.span});
