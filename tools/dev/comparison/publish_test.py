@@ -14,7 +14,8 @@ from xml.etree import ElementTree
 
 from chart import Json, number_text
 from compare.compare_test import DESIGNS, SCALING, CompareTest
-from publish import CHART, LOCAL_MARKERS, PAGE, ROOT, SCALING_CHART, SCALING_MARKERS, SITE_MARKERS, publish, publish_headlines
+from publish import CHART, LOCAL_MARKERS, PAGE, REASONS_MARKERS, ROOT, SCALING_CHART, SCALING_MARKERS, SITE_MARKERS, generated, publish, publish_headlines
+from reasons import reasons_list
 from tables import HEADLINES, cell_text
 
 HEAD = "| partitions | measure | shared log | log per partition | hybrid |\n"
@@ -28,7 +29,7 @@ class Publishing(CompareTest):
             shutil.copy(ROOT / name, self.directory / name)
 
     def generated(self, name, markers, root=None):
-        return ((root or self.directory) / name).read_text().split(markers[0])[1].split(markers[1])[0]
+        return generated((root or self.directory) / name, markers)
 
     def dev_compare(self, *arguments):
         """Runs ./dev compare's script in a checkout at self.directory, whose `braid compare` repeats the last results. Returns its exit code, and the
@@ -56,9 +57,9 @@ class Publishing(CompareTest):
 
         self.assertIn("another commit", self.generated(PAGE, SITE_MARKERS))
         text = self.generated("README.md", SITE_MARKERS)
-        self.assertIn("| measure | shared log | log per partition | hybrid |\n", text)
-        self.assertEqual(re.findall(r"(?m)^\| (.*) \((?:ms|MiB/s)\) \|", text), list(HEADLINES.values()), "the lagging read has only one round")
-        self.assertLessEqual(len(HEADLINES), 8)
+        self.assertIn("| measure | Braid | Kafka |\n", text)
+        self.assertEqual(re.findall(r"(?m)^\| (.*?)(?: \((?:ms|MiB/s)\))? \| \d", text), list(HEADLINES.values()))
+        self.assertLessEqual(len(HEADLINES), 5)
         for fact in (results["brokers"][0]["version"], "a modelled disk (9 IOPS)", "to 4 partitions"):
             self.assertIn(fact, text)
         self.assertNotIn("another commit", text)
@@ -78,7 +79,7 @@ class Publishing(CompareTest):
         self.assertIn(HEAD, text)
         self.assertRegex(text, r"\| 4 \| .*ll topics from disk.*( \| \d[^|]+\*too small\*){3} \|\n")
         self.assertNotRegex(text, "MODELLED|lagging|the minimum is")
-        self.assertEqual((self.directory / "README.md").read_text(), (ROOT / "README.md").read_text(), "two rounds are too few for the README")
+        self.assertEqual(self.generated("README.md", SITE_MARKERS), self.generated("README.md", SITE_MARKERS, ROOT), "two rounds are too few for the README")
         self.assertIn("a modelled disk (9 IOPS)", "".join(ElementTree.parse(self.directory / CHART).getroot().itertext()))
         self.expect_one_run_in_the_readme(results)
 
@@ -98,7 +99,9 @@ class Publishing(CompareTest):
         text = self.generated(PAGE, SCALING_MARKERS)
         self.assertRegex(text, r"(?s)\| 2 \| \*\*All topics[^|]+\| \d[^|]+\| \d.*\| 4 \| \*\*All topics[^|]+\| – \| \d.*shared log cannot run 4 partitions")
         self.assertIn(f"| 4 | Its calculated limit (MiB/s) | {number_text(results['scaling']['one_topic'][1]['limit'])} |", text)
-        self.assertIn(f"{number_text(results['sites'][1]['phases'][-1]['read_mib_per_second'])} MiB/s", self.generated("README.md", SCALING_MARKERS))
+        self.assertIn(f"The calculated limit of {number_text(results['scaling']['one_topic'][1]['limit'])} MiB/s", text)
+        one_topic, all_topics = (number_text(phase["read_mib_per_second"]) for phase in results["sites"][1]["phases"][-2:])
+        self.assertRegex(self.generated("README.md", REASONS_MARKERS), f"4 active partitions.*replay at {all_topics} MiB/s.*only {one_topic} MiB/s")
         chart = ElementTree.parse(self.directory / SCALING_CHART).getroot()
         self.assertEqual(len(chart.findall("{*}circle")), 9, "three results in each panel")
         self.assertIn("shared log: cannot run 4 partitions (max.broker.partitions)", chart.itertext())
@@ -115,8 +118,8 @@ class Publishing(CompareTest):
         self.assertRegex(call, "--steady-state --cases create,.* --kafka-home unused --jvm-warm-up")
         page = self.generated(PAGE, LOCAL_MARKERS)
         self.assertRegex(page, r"(?s)\| 2 \| Durable writes \(acks/s\) \| \d.*## Measured costs.*\| 2 \| CPU for a small durable write")
-        self.assertEqual((self.directory / "README.md").read_text(), (ROOT / "README.md").read_text())
-        self.assertEqual(self.generated(PAGE, SITE_MARKERS), self.generated(PAGE, SITE_MARKERS, ROOT))
+        for name in ("README.md", PAGE):
+            self.assertEqual(self.generated(name, SITE_MARKERS), self.generated(name, SITE_MARKERS, ROOT))
         self.assertEqual(self.dev_compare(*local), (0, []))
         self.assertEqual(self.dev_compare(*local, "--again"), (0, [call]))
 
@@ -128,10 +131,10 @@ class Publishing(CompareTest):
 
 class Saturation(unittest.TestCase):
     def readme(self, disk_model: str, writes: float, reads: float) -> str:
-        """The README of a run in which the log per partition causes these disk operations per second, and the hybrid few."""
+        """The README of a run in which the log per partition causes these disk operations per second, and the other layouts few."""
         def metric(name: str, unit: str, partition: float, hybrid: float) -> Json:
             cells = {broker: {"median": value, "min": value, "max": value, "samples": [value] * 3}
-                     for broker, value in (("partition", partition), ("commitlog", hybrid))}
+                     for broker, value in (("partition", partition), ("commitlog", hybrid), ("shared-log", hybrid))}
             return {"id": name, "title": name, "case": "site", "unit": unit, "rows": [{"partitions": 120, "cells": cells}]}
 
         run = {"disk_model": disk_model, "brokers": [{"version": "Braid"}], "machine": {"cores": 2}, "jvm_warm_ups": [],
@@ -145,15 +148,38 @@ class Saturation(unittest.TestCase):
 
     def test_the_readme_marks_only_the_write_latency_of_a_broker_at_the_iops_limit(self) -> None:
         text = self.readme("3,000 IOPS, 125 MiB/s, 0.7 ms", writes=3100, reads=0)
-        for cells in ("| 200, *saturated disk* | 4 |", "| 240, *saturated disk* | 8 |", "| 86 | 110 |"):
-            self.assertIn(cells, text)
-        self.assertEqual(re.findall(r'column "(.*?)".*? (\S+) disk operations', text), [("log per partition", "3,100")])
+        self.assertIn("the log per partition has a p99 write latency of 240 ms (*saturated disk*).", text)
+        self.assertIn("| Write latency, p99 (ms) | 8 | – |", text)
+        self.assertEqual(text.count("saturated"), 1)
 
     def test_a_disk_is_saturated_only_if_reads_and_writes_reach_a_known_limit(self) -> None:
         for model, writes, reads, is_saturated in (("3,000 IOPS", 2800, 0, False), ("3,000 IOPS", 2800, 100, True),
                                                    ("13,000 IOPS", 3100, 0, False), ("a slow disk", 3100, 0, False)):
             with self.subTest(model=model, writes=writes, reads=reads):
                 self.assertEqual("saturated" in self.readme(model, writes, reads), is_saturated)
+
+
+class Reasons(unittest.TestCase):
+    SCALING_TABLE = """| partitions | measure | shared log | hybrid |
+| --- | --- | --- | --- |
+| 120 | **Write latency, p99** (ms) | 1 | 2 |
+| 2,400 | **Write latency, p99** (ms) | 3 | 19 (18–20), *saturated disk* |
+| 2,400 | **All topics from disk** (MiB/s) | 69 | 39 |
+| 2,400 | Write latency meanwhile, p99 (ms) | 16 | 11 |
+| 2,400 | **One topic from disk** (MiB/s) | 4.2 | 15 |
+| 20,000 | **Write latency, p99** (ms) | 8.6 | – |
+"""
+
+    def test_the_readme_has_all_four_with_the_figures_of_the_performance_page(self) -> None:
+        reasons = reasons_list(*(generated(ROOT / PAGE, markers) for markers in (SITE_MARKERS, SCALING_MARKERS, LOCAL_MARKERS)))
+        self.assertEqual(generated(ROOT / "README.md", REASONS_MARKERS).strip(), reasons)
+        self.assertEqual(len(reasons.splitlines()), 4)
+
+    def test_the_most_partitions_of_the_hybrid_are_quoted_with_their_marks_and_their_slowest_read(self) -> None:
+        self.assertRegex(reasons_list("", self.SCALING_TABLE, ""), r"^- \*\*2,400 active.* 19 ms \(\*saturated disk\*\).* 11 ms.* 39 MiB/s.* 15 MiB/s\.$")
+
+    def test_a_reason_is_left_out_without_its_worst_case(self) -> None:
+        self.assertEqual(reasons_list("", self.SCALING_TABLE.replace("| 4.2 | 15 |", "| 4.2 | – |"), ""), "")
 
 
 class Figures(unittest.TestCase):

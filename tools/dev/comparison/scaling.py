@@ -1,4 +1,4 @@
-"""The chart, the table and the README's sentence for `braid compare --scaling`. Each broker may come from a run of its own."""
+"""The chart and the table for `braid compare --scaling`. Each broker may come from a run of its own."""
 
 import dataclasses
 import math
@@ -32,6 +32,7 @@ def merged(runs: list[Json]) -> Json:
                                   for name, rows in cells.items()],
                       "scaling": {"partitions": sorted({count for run in runs for count in run["scaling"]["partitions"]}),
                                   "limits": [limit for run in runs for limit in run["scaling"]["limits"]],
+                                  "knows_disk_limits": runs[0]["scaling"]["knows_disk_limits"],
                                   "one_topic": [one_topic[count] for count in sorted(one_topic)]}}
 
 
@@ -113,22 +114,21 @@ def scaling_svg(run: Json) -> str:
     return "\n".join([*parts, "</svg>\n"])
 
 
+def limit_text(run: Json, row: Json) -> str:
+    """Explains the calculated limit with one row of `one_topic`."""
+    disk = "This disk" if run["scaling"]["knows_disk_limits"] else "A cloud volume"
+    return (f"At {row['partitions']:,} partitions, one topic makes up {number_text(100 * row['share'])} % of a shared log, in scattered pieces of about "
+            f"{number_text(row['run_bytes'])} bytes. {disk} could deliver the topic at {number_text(row['separate'])} MiB/s by reading each piece separately, "
+            f"or at {number_text(row['whole_range'])} MiB/s by reading the whole log and discarding the other topics. "
+            f"The calculated limit of {number_text(row['limit'])} MiB/s assumes the best mix: reading through short gaps, and skipping long ones.")
+
+
 def scaling_paragraphs(run: Json, site: Json, image: str) -> list[str]:
     """For the performance page. `site` is one of the turns."""
     method = (f"Each broker first gets a backlog of {number_text(site['backlog']['bytes'] / 2**30)} GiB. Then the producers write "
               f"{site['records_per_second']:,.0f} records per second, and a consumer reads the backlog from the disk: first one topic, and then all. "
               f"These figures come from **{disk_text(run)}** and {run['machine']['cores']} cores, and from new log files, which are zeroed first. "
               "[`braid compare --scaling`](../internals/comparison.md#scaling) draws the same chart on your machine.")
-    remarks = [each["text"] for each in (*run["scaling"]["limits"], *run["scaling"]["one_topic"][-1:])]
+    remarks = [*(each["text"] for each in run["scaling"]["limits"]), *(limit_text(run, row) for row in run["scaling"]["one_topic"][-1:])]
     return ["## With many partitions", method, f"![Write latency and read rates by partition count]({image})", table([run], ROWS),
             *(["\n".join(f"- {text}" for text in remarks)] if remarks else [])]
-
-
-def scaling_sentence(run: Json, link: str) -> str:
-    """For the README. It is empty without a result of the hybrid."""
-    latencies, rates = (medians(run, metric_id, "commitlog") for metric_id in ("site_p99", "replay_rate"))
-    if not latencies:
-        return ""
-    count = max(latencies)
-    return (f"With [{count:,} active partitions]({link}) on {run['machine']['cores']} cores and {disk_text(run)}, the hybrid's write latency is "
-            f"{number_text(latencies[count])} ms at p99, and it reads all topics from disk at {number_text(rates[count])} MiB/s.")

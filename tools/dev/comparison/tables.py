@@ -1,4 +1,4 @@
-"""The published tables. Each cell has the median of the rounds and their range, with two significant digits."""
+"""The published tables. Each cell has the median of the rounds with two significant digits, and on the performance page their range."""
 
 import copy
 import re
@@ -12,10 +12,9 @@ SATURATED_SHARE_MIN = 0.95
 SATURATED_MARK = "saturated disk"
 
 # By metric id.
-HEADLINES = {"site_p50": "**write latency**, p50", "site_p99": "**write latency**, p99",
-             "cold_topic_rate": "**reading one topic from disk**", "cold_topic_p50": "write latency meanwhile, p50",
-             "cold_topic_p99": "write latency meanwhile, p99",
-             "replay_rate": "**reading all topics from disk**", "replay_p50": "write latency meanwhile, p50", "replay_p99": "write latency meanwhile, p99"}
+HEADLINES = {"site_p99": "Write latency, p99", "replay_p99": "The same during a replay of all topics", "replay_rate": "Replay of all topics from disk",
+             "cold_topic_rate": "Replay of one topic from disk", "site_write_amplification": "Disk writes per byte of records"}
+HEADLINE_COLUMNS = {"commitlog": "Braid", "kafka": "Kafka"}  # more would not fit on a phone
 SITE_DETAILS = {"site_p99": "**Write latency, p99**", "site_p50": "Write latency, p50", "site_disk_writes": "Disk writes", "site_disk_reads": "Disk reads",
                 "site_write_amplification": "**Bytes written per byte**",
                 "cold_topic_rate": "**One topic from disk**", "cold_topic_disk_reads": "Disk reads", "cold_topic_read_amplification": "Bytes read per byte",
@@ -44,11 +43,32 @@ def result_titles(results: Json) -> dict[str, str]:
     return {each["id"]: each["title"] for each in results["metrics"] if each["kind"] == "result" and each["case"] not in ("site", "sustained")}
 
 
-def headline_titles(results: Json) -> dict[str, str]:
-    """The README's rule for its rows, which does not look at who wins: every speed of the site that has enough rounds on every broker."""
-    speeds = {each["id"]: each["title"] for each in results["metrics"] if each["case"] == "site" and each["unit"] in SPEED_UNITS
-              and all(len(cell["samples"]) >= HEADLINE_ROUNDS_MIN for row in each["rows"] for cell in row["cells"].values())}
-    return {name: HEADLINES.get(name, speeds[name]) for name in HEADLINES | speeds if name in speeds}
+def headline_cells(results: Json) -> dict[str, Json]:
+    """By metric id and then by broker. The run must have one partition count."""
+    return {each["id"]: each["rows"][0]["cells"] for each in results["metrics"] if each["id"] in HEADLINES}
+
+
+def has_headline_rounds(results: Json) -> bool:
+    """Whether each speed in the README's table has enough rounds on every broker. The bytes written are one figure for all rounds."""
+    rounds = [len(cell["samples"]) for each in results["metrics"] if each["id"] in HEADLINES and each["unit"] in SPEED_UNITS
+              for row in each["rows"] for cell in row["cells"].values()]
+    return min(rounds, default=0) >= HEADLINE_ROUNDS_MIN
+
+
+def median_text(cell: Json, unit: str = "") -> str:
+    if "median" not in cell:
+        return "–"
+    return f"{number_text(cell['median'])} {unit}".strip() + (f" (*{cell['mark']}*)" if "mark" in cell else "")
+
+
+def headline_table(results: Json) -> str:
+    """The default layout beside Kafka. The rows are fixed, so they do not depend on who wins."""
+    cells = headline_cells(results)
+    units = {each["id"]: f" ({each['unit']})" for each in results["metrics"] if each["unit"] in SPEED_UNITS}
+    lines = [["measure", *HEADLINE_COLUMNS.values()], ["---"] * (1 + len(HEADLINE_COLUMNS)),
+             *([title + units.get(name, ""), *(median_text(cells[name].get(broker, {})) for broker in HEADLINE_COLUMNS)]
+               for name, title in HEADLINES.items() if name in cells)]
+    return "\n".join(f"| {' | '.join(line)} |" for line in lines)
 
 
 def at_fewest_partitions(results: Json) -> Json:
@@ -81,7 +101,7 @@ def with_saturation_marks(results: Json) -> Json:
     return marked
 
 
-def table(runs: list[Json], titles: dict[str, str], with_kafka: bool = True, with_partitions: bool = True) -> str:
+def table(runs: list[Json], titles: dict[str, str], with_kafka: bool = True) -> str:
     """The rows of these metrics in all runs, by partition count and then in the order of `titles`."""
     order = list(titles)
     rows = sorted(((row["partitions"], order.index(metric["id"]), metric["unit"], row["cells"])
@@ -91,4 +111,4 @@ def table(runs: list[Json], titles: dict[str, str], with_kafka: bool = True, wit
     for partitions, index, unit, cells in rows:
         if any("median" in cell for cell in cells.values()):
             lines.append([f"{partitions:,}", f"{titles[order[index]]} ({unit})", *(cell_text(cells.get(broker, {})) for broker in brokers)])
-    return "\n".join(f"| {' | '.join(line if with_partitions else line[1:])} |" for line in lines)
+    return "\n".join(f"| {' | '.join(line)} |" for line in lines)
