@@ -5,6 +5,7 @@ import pathlib
 import re
 import unittest
 
+import rights_table
 from harness.broker import Broker
 from harness.schema_client import api_named, call
 from harness.telemetry_calls import subscribe
@@ -43,6 +44,9 @@ class AuthorizationMatrix(unittest.TestCase):
         declared = {api: f"{operation} {resource}" for api, operation, resource in re.findall(r"ApiKey::k(\w+),\s+needs\(k(\w+),\s+k(\w+)\)", table)}
         verified = {case.api.title().replace("_", ""): case.rights.split(",")[0] for case in CASES if case.rights and not case.variant}
         self.assertEqual(declared, verified)
+
+    def test_the_manual_lists_the_rights_that_the_matrix_verifies(self) -> None:
+        self.assertEqual(rights_table.PAGE.read_text(encoding="utf-8"), rights_table.current_text(), "run rights_table.py")
 
 
 if __name__ == "__main__":
