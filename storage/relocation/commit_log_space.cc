@@ -66,7 +66,6 @@ class CommitLogSpace final : public LayoutSpace {
       const bool active = file == geometry_.file_of(written);
       const std::int64_t bytes = active ? geometry_.place_in_file(written) : 0;
       all.push_back({.position = file, .bytes = bytes, .active = active});
-      if (active) all.back().remaining_bytes = geometry_.file_bytes - bytes;
       const SliceTotals living = store_.state().living_in(file);
       all.back().living = {living.slices, living.bytes + framing_bytes_of(living.entries)};
     }

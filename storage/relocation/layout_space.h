@@ -34,7 +34,6 @@ struct SharedFile {
   };
   Living living = {};
   std::int64_t hole_bytes = 0;  // the part of `bytes` that takes no disk space, where the file system tells
-  std::int64_t remaining_bytes = INT64_MAX;  // what still fits into the active file
 
   std::int64_t disk_bytes() const { return bytes - hole_bytes; }
 };

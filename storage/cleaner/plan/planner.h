@@ -58,7 +58,9 @@ struct PlannerMemory {
   struct SpaceRewrites {
     LogPosition file;
     int count = 0;
-    std::int64_t at_ms = 0;  // uptime, of the latest
+    std::int64_t at_ms = 0;          // uptime, of the latest
+    std::int64_t traffic_bytes = 0;  // from this AppendedBytes::all on, more than the latest rewrite was appended
+    LogPosition last_file;           // the active file when there was last such traffic
   };
   SpaceRewrites space_rewrites;
 

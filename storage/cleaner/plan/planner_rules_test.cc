@@ -119,44 +119,43 @@ std::vector<FileUse> internally_pinned_file(std::int64_t number, std::int64_t in
   return files;
 }
 
+struct RewriteScenario {
+  bool is_freed = false;  // every third second, after which the next file is pinned
+  bool refuses = false;
+  std::int64_t client_bytes_per_second = 0;
+};
+
+int count_rewrites_in_100_seconds(const RewriteScenario& scenario) {
+  Plan plan;
+  int rewrites = 0;
+  for (std::int64_t second = 0; second < 100; ++second) {
+    const std::vector<FileUse> files = internally_pinned_file(scenario.is_freed ? second / 3 : 0, kMiB);
+    const std::map<LogPosition, std::int64_t> deadlines;
+    const Survey survey;
+    plan = plan_cleaning({.survey = survey,
+                          .deadlines = deadlines,
+                          .files = files,
+                          .appended = {.all = rewrites * kMiB + second * scenario.client_bytes_per_second},
+                          .has_refused = scenario.refuses,
+                          .now_ms = 1000 * second,
+                          .uptime_ms = 1000 * second},
+                         plan.memory);
+    rewrites += plan.rewrites_internal_topics ? 1 : 0;
+  }
+  return rewrites;
+}
+
 TEST(Planner, PausesTheRewritesThatDoNotFreeTheirFileUnlessRecordsAreRefused) {
-  const auto rewrites_in_100_seconds = [](bool is_freed, bool refuses) {
-    Plan plan;
-    int rewrites = 0;
-    for (std::int64_t second = 0; second < 100; ++second) {
-      const std::vector<FileUse> files = internally_pinned_file(is_freed ? second / 3 : 0, kMiB);
-      const std::map<LogPosition, std::int64_t> deadlines;
-      const Survey survey;
-      plan = plan_cleaning({.survey = survey,
-                            .deadlines = deadlines,
-                            .files = files,
-                            .has_refused = refuses,
-                            .now_ms = 1000 * second,
-                            .uptime_ms = 1000 * second},
-                           plan.memory);
-      rewrites += plan.rewrites_internal_topics ? 1 : 0;
-    }
-    return rewrites;
-  };
-  EXPECT_EQ(rewrites_in_100_seconds(false, false), 8 + 3);
-  EXPECT_EQ(rewrites_in_100_seconds(true, false), 100);
-  EXPECT_EQ(rewrites_in_100_seconds(false, true), 100);
+  EXPECT_EQ(count_rewrites_in_100_seconds({}), 8 + 3);
+  EXPECT_EQ(count_rewrites_in_100_seconds({.is_freed = true, .client_bytes_per_second = kMiB}), 100);
+  EXPECT_EQ(count_rewrites_in_100_seconds({.refuses = true}), 100);
 }
 
 // Otherwise an idle broker could rewrite its internal topics for ever.
-TEST(Planner, DoesNotRewriteIfThatPinsAsMuchAsItFrees) {
-  const auto rewrites = [](std::int64_t remaining_bytes, std::int64_t user_bytes) {
-    std::vector<FileUse> files = internally_pinned_file(0, kFileBytes / 4);
-    files[1].file.bytes = kFileBytes - remaining_bytes;
-    files[1].file.remaining_bytes = remaining_bytes;
-    files[1].user_bytes = user_bytes;
-    const std::map<LogPosition, std::int64_t> deadlines;
-    const Survey survey;
-    return plan_cleaning({.survey = survey, .deadlines = deadlines, .files = files}, {}).rewrites_internal_topics;
-  };
-  EXPECT_TRUE(rewrites(kFileBytes / 3, 0));
-  EXPECT_FALSE(rewrites(kFileBytes / 5, 0));
-  EXPECT_TRUE(rewrites(kFileBytes / 5, kFileBytes / 2));
+TEST(Planner, DoesNotRewriteForFilesThatOnlyRewritesHaveFilled) {
+  EXPECT_EQ(count_rewrites_in_100_seconds({.is_freed = true}), 2 * 3);  // the pinned file and the active one
+  EXPECT_EQ(count_rewrites_in_100_seconds({.is_freed = true, .refuses = true}), 100);
+  EXPECT_GT(count_rewrites_in_100_seconds({.is_freed = true, .client_bytes_per_second = kMiB / 10}), 20);
 }
 
 TEST(Planner, DoesNotRewriteForAFileThatOnlyAnImmovablePartitionKeeps) {

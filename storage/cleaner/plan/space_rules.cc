@@ -123,21 +123,23 @@ class WastefulFiles {
       pinned_bytes += use.file.bytes;
       if (!oldest) oldest = use.file.position;
     }
-    // A rewrite that overflows an active file without user records leaves that file pinned in its turn.
-    const FileUse& last = state_.files.back();
-    if (last.user_bytes == 0 && internal_bytes > last.file.remaining_bytes)
-      pinned_bytes -= last.file.bytes + last.file.remaining_bytes;
-    if (oldest && internal_bytes < paying_bytes(pinned_bytes, is_eager())) rewrite_to_free(*oldest);
+    if (oldest && internal_bytes < paying_bytes(pinned_bytes, is_eager())) rewrite_to_free(*oldest, internal_bytes);
   }
 
-  void rewrite_to_free(LogPosition file) {
+  /// A rewrite and the snapshot that frees a file can fill and pin the next file. So an idle broker rewrites only for
+  /// the files that existed when it became idle.
+  void rewrite_to_free(LogPosition file, std::int64_t internal_bytes) {
     PlannerMemory::SpaceRewrites& rewrites = plan_.memory.space_rewrites;
-    if (rewrites.file != file) rewrites = {.file = file};
+    const bool has_traffic = state_.appended.all >= rewrites.traffic_bytes || plan_.memory.refused_at_ms;
+    if (has_traffic) rewrites.last_file = state_.files.back().file.position;
+    if (file > rewrites.last_file) return;
+    if (std::exchange(rewrites.file, file) != file) rewrites.count = 0;
     const std::int64_t remaining_pause_ms = rewrites.at_ms + kSpaceRewritePauseMs - state_.uptime_ms;
     if (rewrites.count == kSpaceRewritesBeforePause && remaining_pause_ms > 0 && !plan_.memory.refused_at_ms)
       return plan_again_in(remaining_pause_ms);
     rewrites.count = std::min(rewrites.count + 1, kSpaceRewritesBeforePause);
     rewrites.at_ms = state_.uptime_ms;
+    rewrites.traffic_bytes = state_.appended.all + 2 * internal_bytes;
     plan_.rewrites_internal_topics = true;
   }
 
