@@ -1,6 +1,7 @@
 #include "storage/commitlog/read/entry_loader.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "storage/commitlog/read/limits.h"
@@ -37,6 +38,12 @@ std::span<const WantedEntry> mergeable_prefix(std::span<const WantedEntry> entri
   return entries.first(count);
 }
 
+bool are_sparse(std::span<const WantedEntry> entries) {
+  std::int64_t bytes = 0;
+  for (const WantedEntry& entry : entries) bytes += entry.extent.size_bytes;
+  return spanned_bytes(entries) >= 2 * bytes;
+}
+
 }  // namespace
 
 void EntryLoader::load(std::span<WantedEntry> entries) {
@@ -54,8 +61,13 @@ void EntryLoader::load(std::span<WantedEntry> entries) {
 }
 
 void EntryLoader::load_from_one_file(Entries entries) {
-  prefetch_if_sparse(entries);
-  const UnpacedIo unpaced("a paced prefetch has just loaded these entries");
+  std::optional<UnpacedIo> unpaced;
+  if (File* const file = file_at(position_of(entries.front()))) {
+    const bool is_paced = file->is_paced();
+    // The kernel's read-ahead serves dense reads, unless they are paced. Sparse ones would each wait for the disk.
+    if (is_paced || are_sparse(entries)) prefetch(*file, entries);
+    if (is_paced) unpaced.emplace(UnpacedReason("a paced prefetch has just loaded these entries"));
+  }
   while (!entries.empty()) {
     const Entries group = mergeable_prefix(entries);
     // After a failed read each entry is tried alone, so that a bad sector costs only the entries on it.
@@ -66,12 +78,7 @@ void EntryLoader::load_from_one_file(Entries entries) {
   }
 }
 
-// The kernel's read-ahead serves dense reads, unless they are paced. Sparse ones would each wait for the disk in turn.
-void EntryLoader::prefetch_if_sparse(Entries entries) {
-  std::int64_t bytes = 0;
-  for (const WantedEntry& entry : entries) bytes += entry.extent.size_bytes;
-  File* const file = file_at(position_of(entries.front()));
-  if (file == nullptr || (spanned_bytes(entries) < 2 * bytes && !file->is_paced())) return;
+void EntryLoader::prefetch(File& file, Entries entries) const {
   protocol::RecycledVector<FileRange> ranges;
   for (Entries rest = entries; !rest.empty();) {
     const Entries group = mergeable_prefix(rest);
@@ -79,7 +86,7 @@ void EntryLoader::prefetch_if_sparse(Entries entries) {
                       static_cast<std::uint64_t>(spanned_bytes(group))});
     rest = rest.subspan(group.size());
   }
-  file->prefetch(ranges);
+  file.prefetch(ranges);
 }
 
 bool EntryLoader::load_merged(Entries entries) {

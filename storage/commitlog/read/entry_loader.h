@@ -41,7 +41,7 @@ class EntryLoader {
   using Entries = std::span<const WantedEntry>;
 
   void load_from_one_file(Entries entries);
-  void prefetch_if_sparse(Entries entries);
+  void prefetch(File& file, Entries entries) const;
   bool load_merged(Entries entries);
   void load_alone(const WantedEntry& entry);
   bool read_file(LogPosition at, MutableBytes into);
