@@ -84,6 +84,7 @@ class CleaningAudit {
   void check_erasure(std::int64_t segment_ms) const {
     if (!site_.history.has_segment_ms_within(segment_ms)) return;
     count_event("searches for erased records");
+    const bool may_expose_blocks = own_journal().find("power losses: length_without_bytes") != std::string::npos;
     std::string found;
     for (const std::string& directory : site_.paths) {
       if (keeps_unknown_partition(directory)) continue;
@@ -91,6 +92,7 @@ class CleaningAudit {
         // Erasure does not cover set-aside files, or the freed blocks that a power loss exposes in preallocated ones.
         if (path.starts_with(kDiscardedDirectory) || path.starts_with("cut/") || path.ends_with(".cut")) return;
         if (path == "reserve" || path == "directories.tmp") return;
+        if (may_expose_blocks && path.starts_with("consumequeue/")) return;  // copies of short queues get no fsync
         for (const auto& [serial, partition] : labels_in(whole_content(file)))
           if (site_.history.policy(partition.topic).segment_ms <= segment_ms && must_be_erased(partition, serial))
             found = fmt::format("{} in {}/{}", batch_label(partition, serial), directory, path);
@@ -190,7 +192,12 @@ void audit_cleaning(SimulatedSite& site) {
     return std::ranges::none_of(site.admin.describe_directories(),
                                 [](const auto& each) { return each.second.is_move_target; });
   };
-  if (!poll_until(has_no_moves, kRecoveryPatience)) return report_violation("every move ends", "");
+  // An unused copy that cannot be set aside keeps its space, and a move of its partition to that directory waits.
+  const auto has_kept_copy = [] {
+    return own_journal().find("so the copy stays in its log: the disk is full") != std::string::npos;
+  };
+  if (!poll_until(has_no_moves, kRecoveryPatience))
+    return has_kept_copy() ? count_event("moves behind an unused copy") : report_violation("every move ends", "");
   CleaningAudit audit(site);
   std::optional<SiteLoad> load;
   if (site.random.chance(1, 2))
@@ -210,10 +217,8 @@ void audit_cleaning(SimulatedSite& site) {
   audit.check_compaction();
   load.reset();
 
-  // Copies that are set aside take space too, and so does one that waits for the space to be set aside.
-  if (site.history.serial_at_last_loss() > 0 ||
-      own_journal().find("so the copy stays in its log: the disk is full") != std::string::npos)
-    return;
+  // Copies that are set aside take space too.
+  if (site.history.serial_at_last_loss() > 0 || has_kept_copy()) return;
   // Only holes can free a file whose partitions cost more space to move than it takes, and holes wait for responses.
   if (!site.quiet_partitions.empty()) site.consumer.release_stalled();
   count_event("checks of the space bound");
