@@ -12,3 +12,4 @@ foreach(kind admin_scale altered bad_batches clock consumer_groups deployment de
     set_tests_properties(frames.${kind}_with_one_loop PROPERTIES LABELS full)
   endif()
 endforeach()
+braid_python_test(frames.quiet_topics quiet_topics_test.py)

@@ -14,4 +14,5 @@ broker.Broker is one Braid broker on a free port. cluster.Cluster starts everyth
 cluster.brokers[id] has port, address, settings, start(), stop(), kill(), pause() and log() for both products. A failed start raises AssertionError.
 The other modules are raw protocol clients, fault injection and test credentials.
 BRAID_PROGRAM names the broker's program, BRAID_LAYOUT its storage layout, and BRAID_LOOPS its number of event loops (default: 3).
+BRAID_QUIET_TOPICS starts each broker and cluster of Braid beside that many topics; see quiet_topics.py.
 """

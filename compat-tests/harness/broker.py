@@ -8,6 +8,7 @@ import subprocess
 import tempfile
 import time
 
+from harness import quiet_topics
 from harness.server_process import TIMEOUT_FACTOR, ServerProcess, clean_environment, wait_until
 
 PROGRAM = os.environ.get("BRAID_PROGRAM", str(pathlib.Path(__file__).resolve().parents[2] / "build/release/braid"))
@@ -78,6 +79,7 @@ class Broker(BraidProcess):
                 resource.setrlimit(resource.RLIMIT_NOFILE, (descriptors_max, descriptors_max))
         super().__init__(directory, settings, arguments, stdout=subprocess.PIPE, preexec_fn=limit)
         self.environment.update(environment or {})
+        quiet_topics.copy_into(self.program, [settings])
         self.started_at = time.monotonic()
         try:
             self.start()

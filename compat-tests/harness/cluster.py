@@ -15,9 +15,10 @@ import resource
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Self
 
+from harness import quiet_topics
 from harness.etcd import Etcd, EtcdTls
 from harness.host_network import HostNetwork
 from harness.leftovers import stop_servers
@@ -41,6 +42,7 @@ class ClusterBroker(ServerProcess):
         machine = self._network.add(directory.name, node_id)
         self.port, self.internal_port, self.http_port = port or machine.port(CLIENT_PORT), machine.port(INTERNAL_PORT), machine.port(HTTP_PORT)
         self.settings: dict[str, Any] = {"node.id": node_id}
+        self.before_start: Callable[[], None] = lambda: None
         self.move_to(machine)
 
     def move_to(self, machine: Host) -> None:
@@ -94,6 +96,7 @@ class ClusterBroker(ServerProcess):
             assert done.returncode == 0, f"cannot format {self.directory.name}: {(done.stdout + done.stderr)[-1500:]}"
 
     def start(self, wait: bool = True) -> None:
+        self.before_start()
         self.format()
         super().start(wait)
 
@@ -142,6 +145,7 @@ class Cluster:
         self.cleanup = contextlib.ExitStack()  # runs when the servers have ended
         self._first_id, self._first_port, self._keeps_files, self._popen_options = first_id, first_port, bool(directory), popen_options
         self._servers: list[ServerProcess] = []
+        self._has_run = False
         folder = directory or self.cleanup.enter_context(tempfile.TemporaryDirectory(prefix="braid-cluster-", dir=parent_directory))
         self.directory = pathlib.Path(folder).resolve()
         try:
@@ -174,8 +178,16 @@ class Cluster:
     def _create_broker(self) -> ClusterBroker:
         node_id, port = self._first_id + len(self.brokers), self._first_port and self._first_port + len(self.brokers)
         self.brokers[node_id] = ClusterBroker(self.directory / f"broker-{node_id}", node_id, port, self.product, self.network, **self._popen_options)
+        self.brokers[node_id].before_start = self._add_quiet_topics
         self._adopt(self.brokers[node_id])
         return self.brokers[node_id]
+
+    def _add_quiet_topics(self) -> None:
+        """They are placed on the brokers that exist when the first one starts."""
+        brokers = list(self.brokers.values())
+        if not self._has_run and isinstance(self.product, Braid):
+            quiet_topics.copy_into(brokers[0].program, [broker.settings for broker in brokers], self.etcd if self.etcd.members else None)
+        self._has_run = True
 
     def _configure(self, broker: ClusterBroker, settings: Settings | None) -> None:
         broker.settings.update({**self.product.quorum_settings(broker, self._voters), **self.settings, **(settings or {})})

@@ -13,7 +13,7 @@ from braid_compat.protocol.errors import values_of
 from braid_compat.results import FEATURES, PASSES, UNSUPPORTED
 from faults_test import AUTHORIZED, OBSERVABLE, SETTINGS
 from harness import broker as braid
-from harness import fetched
+from harness import fetched, quiet_topics
 from harness.cluster import Cluster
 from harness.products import Kafka
 from harness.schema_client import call
@@ -38,6 +38,7 @@ class Case(unittest.TestCase):
     def assert_passes(self, cluster, absent=()):
         """Every feature but the absent ones must pass."""
         with cluster, tempfile.TemporaryDirectory(prefix="braid-") as out:
+            before = resources(cluster)
             done = braid.run("compat", f"--bootstrap-server={cluster.brokers[1].address}", f"--out={out}", seconds=10 * braid.PATIENCE_SECONDS)
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
             results = json.loads(pathlib.Path(out, "results.json").read_text())
@@ -46,7 +47,9 @@ class Case(unittest.TestCase):
             self.assertEqual((results["verdicts"]["core"], results["verdicts"]["features"]), (PASSES, expected), done.stdout)
             unobserved = [each["left_out"] for each in results["scenarios"] if each["feature"] in ("compaction", "retention") and each["left_out"]]
             self.assertEqual(unobserved, [])
-            self.assertEqual(resources(cluster), set())
+            for broker in cluster.brokers.values() if quiet_topics.COUNT else ():
+                print(f"counted: on broker {broker.id}, {quiet_topics.describe_lane(broker.http_get('/metrics?detail=broker'))}")
+            self.assertEqual(resources(cluster), before)
 
 
 class OnKafka(Case):
