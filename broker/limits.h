@@ -99,7 +99,7 @@ inline constexpr std::size_t kHttpHeaderBytesMax = 8 * 1024;
 /// How long a connection may be quiet, or take to send a request; a monitor that asks less often connects again.
 inline constexpr std::int64_t kHttpReadMs = 15'000;
 
-/// How long an answer may take to leave: 10 MiB on a line of 3 Mbit/s.
+/// How long a response may wait for its reader in total: 10 MiB on a line of 3 Mbit/s.
 inline constexpr std::int64_t kHttpWriteMs = 30'000;
 
 // -- broker/api
@@ -155,10 +155,6 @@ inline constexpr std::chrono::minutes kQueueRebuildWaitMax{2};
 inline constexpr std::size_t kProducersPerPartitionMax = 100'000;
 
 // -- broker/observe
-
-/// Pages of metrics that are made or sent at the same time; one for 10,000 partitions is some 15 MiB. Others are told
-/// to come back.
-inline constexpr std::size_t kMetricsPagesMax = 4;
 
 /// Pairs of client software and version that have a line of their own on the metrics page: clients choose them. The
 /// others are summed up.

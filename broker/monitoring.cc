@@ -1,15 +1,19 @@
 #include "broker/monitoring.h"
 
 #include <algorithm>
+#include <chrono>
+#include <cmath>
 #include <optional>
 #include <utility>
 
 #include "broker/http/directory_figures.h"
+#include "broker/http/limits.h"
 #include "broker/http/store_figures.h"
 #include "broker/limits.h"
 #include "broker/logging/log.h"
 #include "broker/metadata/applied_metadata.h"
 #include "broker/runtime/process_figures.h"
+#include "broker/runtime/resource_limits.h"
 #include "broker/runtime/spawn.h"
 #include "broker/security/kerberos/limits.h"
 #include "broker/security/sasl/authentication.h"
@@ -55,7 +59,10 @@ std::string Monitoring::open() {
   const bool on_loopback =
       std::ranges::all_of(*bound, [](const auto& each) { return each.local_endpoint().address().is_loopback(); });
   explorer_ = std::make_unique<Explorer>(ExplorerSources{node}, on_loopback);
-  pages_ = std::make_unique<StatusPages>(static_cast<StatusSource&>(*this), of_.loops.first(), node.workers);
+  const auto memory_bytes = static_cast<std::size_t>(read_resource_limits().memory_bytes);
+  pages_ = std::make_unique<StatusPages>(
+      static_cast<StatusSource&>(*this), of_.loops.first(), node.workers, node.clock,
+      std::clamp(memory_bytes / kMetricsMemoryDivisor, kMetricsPageBaseBytes, kMetricsMemoryBytesMax));
   const bool takes_tickets = node.authentication.http_kerberos() != nullptr;
   const HttpServer::Environment environment{of_.loops.first(),
                                             node.clock,
@@ -106,10 +113,8 @@ bool Monitoring::is_disk_full() const {
 
 std::vector<std::string> Monitoring::listener_addresses() const { return bound_addresses_; }
 
-void Monitoring::gather(MetricsDetail detail, bool with_clients, Done done) {
+asio::awaitable<void> Monitoring::gather(std::shared_ptr<MetricsSnapshot> snapshot, bool with_clients) {
   Node& node = of_.parts.node;
-  const auto snapshot = std::make_shared<MetricsSnapshot>();
-  snapshot->detail = detail;
   snapshot->layout = of_.settings.storage_layout;
   snapshot->tail_bytes_max = of_.settings.storage.tail_bytes;
   snapshot->authentication = &node.authentication;
@@ -130,18 +135,25 @@ void Monitoring::gather(MetricsDetail detail, bool with_clients, Done done) {
     snapshot->mirror = std::make_shared<const MirrorReport>(node.mirror.local_report({}));
   snapshot->telemetry = telemetry_snapshot(node, with_clients);
   snapshot->growing.at = node.clock.now();
-  spawn(of_.loops.first(), add_store_figures(node, snapshot),
-        [this, snapshot, told = std::move(done)] { gather_from_loop(0, snapshot, told); });
+  if (snapshot->detail == MetricsDetail::kSummary) {
+    const std::chrono::duration<float> passed =
+        snapshot->growing.at - std::exchange(summarized_at_, snapshot->growing.at);
+    snapshot->activity_decay = std::exp2(-passed / kTopicActivityHalfLife);
+  }
+  co_await add_store_figures(node, snapshot);
+  snapshot->lane_turns = of_.loops.lane_turns();
+  Wake done(of_.loops.first());
+  gather_from_loop(0, *snapshot, done);
+  co_await done.wait();
 }
 
 /// Each loop adds its own and hands on: nobody touches what is another's.
-void Monitoring::gather_from_loop(std::size_t index, const std::shared_ptr<MetricsSnapshot>& snapshot,
-                                  const Done& done) {
-  post_to(of_.loops[index], [this, index, snapshot, done] {
-    of_.network.connections(index).add_to(snapshot->requests, snapshot->loops.emplace_back());
-    snapshot->growing.loops_ran += thread_ran();
+void Monitoring::gather_from_loop(std::size_t index, MetricsSnapshot& snapshot, Wake& done) {
+  post_to(of_.loops[index], [this, index, &snapshot, &done] {
+    of_.network.connections(index).add_to(snapshot.requests, snapshot.loops.emplace_back());
+    snapshot.growing.loops_ran += thread_ran();
     if (index + 1 < of_.loops.size()) return gather_from_loop(index + 1, snapshot, done);
-    post_to(of_.loops.first(), [snapshot, done] { done(snapshot); });
+    post_to(of_.loops.first(), [&done] { done.now(); });
   });
 }
 

@@ -11,6 +11,7 @@
 #include "broker/http/http_server.h"
 #include "broker/http/status_pages.h"
 #include "broker/net/network.h"
+#include "broker/runtime/wake.h"
 #include "broker/shutdown_sequence.h"
 
 namespace braid::broker {
@@ -41,10 +42,11 @@ class Monitoring final : private StatusSource {
   bool is_disk_full() const override;
   std::vector<std::string> listener_addresses() const override;
   bool alive() const override { return !of_.parts.lane.failed(); }
-  void gather(MetricsDetail detail, bool with_clients, Done done) override;
-  void gather_from_loop(std::size_t index, const std::shared_ptr<MetricsSnapshot>& snapshot, const Done& done);
+  boost::asio::awaitable<void> gather(std::shared_ptr<MetricsSnapshot> snapshot, bool with_clients) override;
+  void gather_from_loop(std::size_t index, MetricsSnapshot& snapshot, Wake& done);
 
   const Sources of_;
+  protocol::Instant summarized_at_{};  // when the last summary was gathered
   std::unique_ptr<StatusPages> pages_;
   std::unique_ptr<Explorer> explorer_;
   std::vector<std::string> bound_addresses_;          // of the Kafka listeners, which close before the HTTP servers do

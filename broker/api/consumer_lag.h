@@ -3,10 +3,11 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "broker/api/high_watermarks.h"
 #include "broker/api/lag_sum.h"
-#include "broker/coordinator/consumer/consumer_member.h"
 #include "broker/coordinator/groups/durable_groups.h"
 
 // The one definition of lag for the metrics and the HTTP API. A lag is unknown if the partition's end is, if the
@@ -16,20 +17,48 @@ namespace braid::broker {
 class GroupMachine;
 struct ShareState;
 
-/// `committed` is null if the group has no offset for the partition.
-std::optional<std::int64_t> committed_lag(const HighWatermarks& watermarks, const TopicImage& topic, std::int32_t index,
-                                          const CommittedOffset* committed);
 /// The state must have been read before the watermarks were loaded.
 std::optional<std::int64_t> share_lag(const HighWatermarks& watermarks, const TopicImage& topic, std::int32_t index,
                                       const ShareState& state);
 
-/// Null if the group has no offset for the partition.
-const CommittedOffset* find_commit(const DurableGroups::Partitions& offsets, std::int32_t index);
+/// The lag of a classic, consumer or streams group on one topic. Valid until the caller suspends.
+class TopicLag {
+ public:
+  /// `stored` holds the records of the topic `name`, which may be a view.
+  TopicLag(const HighWatermarks& watermarks, const GroupMachine& machine, const std::string& group,
+           const std::string& name, const TopicImage& stored);
 
-/// The topics that a classic, consumer or streams group has offsets for, or that its members subscribe to.
-SubscribedTopics consumed_topics_of(const GroupMachine& machine, const std::string& group);
-/// Empty if there are none. Valid until the caller suspends.
-const DurableGroups::Partitions& committed_offsets_of(const GroupMachine& machine, const std::string& group,
-                                                      const std::string& topic);
+  std::int32_t partition_count() const { return stored_.partition_count; }
+  std::optional<std::int64_t> end(std::int32_t index) const { return watermarks_.find(stored_, index); }
+  bool has_offsets() const { return offsets_ != nullptr; }
+  /// Null if the group has no offset for the partition.
+  const CommittedOffset* committed(std::int32_t index) const;
+  /// Adds a partition to `sum`, and returns its lag.
+  std::optional<std::int64_t> add_to(LagSum& sum, std::int32_t index) const;
+
+ private:
+  const HighWatermarks& watermarks_;
+  const TopicImage& stored_;
+  const DurableGroups::Partitions* offsets_ = nullptr;  // null if there are none
+};
+
+/// Lists, in sorted order, the topics that a classic, consumer or streams group has offsets for or that its members
+/// subscribe to. It copies only a few names at a time, and the group may change between calls.
+class ConsumedTopics {
+ public:
+  /// The machine must outlive this object.
+  ConsumedTopics(const GroupMachine& machine, std::string group) : machine_(machine), group_(std::move(group)) {}
+
+  std::optional<std::string> next();
+
+ private:
+  void refill();
+
+  const GroupMachine& machine_;
+  const std::string group_;
+  std::vector<std::string> names_;   // in reverse order
+  std::optional<std::string> last_;  // of the previous refill
+  bool has_more_ = true;
+};
 
 }  // namespace braid::broker

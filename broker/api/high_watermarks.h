@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "broker/api/node.h"
 #include "broker/cluster/model/partition_state.h"
@@ -17,6 +18,9 @@ namespace braid::broker {
 /// How long another broker may take. It is well below the usual scrape timeout of 10 s.
 inline constexpr std::chrono::seconds kRemoteWatermarkTimeout{1};
 
+/// Partitions in one request to a leader, so that encoding and serving it are short turns of both lanes.
+inline constexpr std::size_t kRemoteWatermarksAtOnceMax = 10'000;
+
 /// The high watermarks that consumer lag is computed from. A coordinator need not host the partitions that its groups
 /// consume, so it requests those from their leaders. Used on the lane.
 class HighWatermarks {
@@ -26,6 +30,8 @@ class HighWatermarks {
 
   /// Covers the topics that this broker's groups consume. Waits at most kRemoteWatermarkTimeout.
   boost::asio::awaitable<void> load();
+  /// The same for the topics of these groups, apart from share groups.
+  boost::asio::awaitable<void> load_for_groups(const std::vector<std::string>& groups);
   /// The same for these topics.
   boost::asio::awaitable<void> load(const std::set<std::string>& names);
   /// `topic` is not a view. None if the partition does not exist or its leader did not respond.
@@ -44,7 +50,7 @@ class HighWatermarks {
   };
 
   boost::asio::awaitable<std::set<std::string>> consumed_topics() const;
-  boost::asio::awaitable<void> load_remote(const MetadataImage& image, const LeaderOffsetsQuery& query);
+  boost::asio::awaitable<void> load_remote(const MetadataImage& image, LeaderOffsetsQuery query);
 
   const Node& node_;
   std::map<ReplicaKey, RemoteOffsets> remote_;  // the partitions without an in-sync replica on this broker

@@ -6,11 +6,11 @@
 namespace braid::broker {
 namespace {
 
-void add_space(const storage::SpaceReport& space, MetricFamilies& page) {
+void add_space(const MetricsSnapshot& snapshot, MetricFamilies& page) {
   using Topic = storage::SpaceReport::Topic;
   const auto by_topic = [&](const char* name, const char* help, std::int64_t Topic::* member) {
     page.gauge(name, help);
-    for (const auto& [topic, use] : space.topics) page.add(use.*member, {{"topic", topic}});
+    add_by_topic(snapshot, page, snapshot.cleaner->space.topics, member);
   };
   by_topic("braid_topic_live_bytes", "bytes of a topic's live batches", &Topic::live_bytes);
   by_topic("braid_topic_dead_bytes", "bytes of a topic's deleted batches in files that it still uses",
@@ -77,7 +77,7 @@ void add_cleaner(const MetricsSnapshot& snapshot, MetricFamilies& page) {
       .add(counters.shrinking_written_bytes);
   page.gauge("braid_cleaner_grace_seconds", "uptime left in the grace period after a clock gap or an upgrade")
       .add(snapshot.cleaner->grace_left_ms / 1000);
-  if (snapshot.detail != MetricsDetail::kBroker) add_space(snapshot.cleaner->space, page);
+  if (snapshot.detail != MetricsDetail::kBroker) add_space(snapshot, page);
   if (snapshot.detail == MetricsDetail::kPartitions) add_log_files(snapshot, page);
 }
 

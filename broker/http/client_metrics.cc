@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -32,16 +33,16 @@ void add_telemetry_statistics(const TelemetryStatistics& statistics, MetricFamil
 
 void add_client_instances(const std::vector<ReportedClient>& clients, protocol::Instant now, MetricFamilies& page) {
   page.gauge("braid_client_info", "1 for each client instance, with its software and resource attributes");
-  for (const ReportedClient& each : clients) {
+  page.add_each(clients, [](const ReportedClient& each, MetricFamilies& out) {
     MetricFamilies::Labels labels = client_series_labels(each.values->client, each.values->attributes);
     labels.push_back({"client_software_name", each.values->client.software_name});
     labels.push_back({"client_software_version", each.values->client.software_version});
-    page.add(1, std::move(labels));
-  }
+    out.add(1, std::move(labels));
+  });
   page.gauge("braid_client_push_age_seconds", "time since a client instance pushed its values");
-  for (const ReportedClient& each : clients)
-    page.add(std::chrono::duration<double>(now - each.pushed_at).count(),
-             client_series_labels(each.values->client, {}));
+  page.add_each(clients, [now](const ReportedClient& each, MetricFamilies& out) {
+    out.add(std::chrono::duration<double>(now - each.pushed_at).count(), client_series_labels(each.values->client, {}));
+  });
 }
 
 /// The format requires the samples of a family to be adjacent.
@@ -56,11 +57,13 @@ void add_client_series(const std::vector<ReportedClient>& clients, MetricFamilie
     for (const auto& [key, sample] : each.values->series)
       families[key.name].push_back({&each.values->client, &key, sample.value});
   }
-  for (const auto& [name, samples] : families) {
-    const bool is_counter = samples.front().key->is_counter();
+  for (auto& [name, collected] : families) {
+    const auto samples = std::make_shared<const std::vector<Sample>>(std::move(collected));
+    const bool is_counter = samples->front().key->is_counter();
     page.begin(is_counter ? prometheus::MetricType::Counter : prometheus::MetricType::Gauge, std::string(name), "");
-    for (const Sample& sample : samples)
-      page.add(sample.value, client_series_labels(*sample.client, sample.key->labels));
+    page.add_each(*samples, [owner = samples](const Sample& sample, MetricFamilies& out) {
+      out.add(sample.value, client_series_labels(*sample.client, sample.key->labels));
+    });
   }
 }
 

@@ -37,8 +37,7 @@ void add_log_footprint(const storage::LogFootprint& more, storage::LogFootprint&
 }
 
 /// The log files are left out, because their names are unique only within a directory.
-std::shared_ptr<const storage::CleanerStatus> with_status(storage::CleanerStatus total,
-                                                          const storage::CleanerStatus& more) {
+void add_cleaner_status(const storage::CleanerStatus& more, storage::CleanerStatus& total) {
   using Counters = storage::CleanerCounters;
   for (std::int64_t Counters::* const counter :
        {&Counters::rounds, &Counters::expired_bytes, &Counters::relocated_bytes, &Counters::compactions,
@@ -58,7 +57,6 @@ std::shared_ptr<const storage::CleanerStatus> with_status(storage::CleanerStatus
   total.overdue_log_bytes += more.overdue_log_bytes;
   total.overdue_segment_bytes += more.overdue_segment_bytes;
   total.grace_left_ms = std::max(total.grace_left_ms, more.grace_left_ms);
-  return std::make_shared<const storage::CleanerStatus>(std::move(total));
 }
 
 }  // namespace
@@ -89,8 +87,19 @@ void add_directory(const Directory& directory, MetricsSnapshot& snapshot) {
   }
   snapshot.disk = std::max(snapshot.disk, own.disk);
   snapshot.disk_stall = std::max(snapshot.disk_stall, directory.monitor()->stall());
-  if (own.cleaner != nullptr)
-    snapshot.cleaner = snapshot.cleaner == nullptr ? own.cleaner : with_status(*snapshot.cleaner, *own.cleaner);
+}
+
+void merge_cleaner_statuses(MetricsSnapshot& snapshot) {
+  std::shared_ptr<storage::CleanerStatus> total;
+  for (const DirectoryFigures& directory : snapshot.directories) {
+    if (directory.cleaner == nullptr) continue;
+    if (snapshot.cleaner == nullptr) {
+      snapshot.cleaner = directory.cleaner;
+      continue;
+    }
+    if (total == nullptr) snapshot.cleaner = total = std::make_shared<storage::CleanerStatus>(*snapshot.cleaner);
+    add_cleaner_status(*directory.cleaner, *total);
+  }
 }
 
 }  // namespace braid::broker

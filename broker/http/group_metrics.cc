@@ -41,34 +41,42 @@ void add_group_counts(const MetricsSnapshot& snapshot, MetricFamilies& page) {
 void add_groups(const MetricsSnapshot& snapshot, MetricFamilies& page) {
   add_group_counts(snapshot, page);
   add_share_metrics(snapshot.share, page);
-  if (snapshot.schedule != nullptr) add_schedule_metrics(*snapshot.schedule, page);
-  if (snapshot.tiering != nullptr) add_tiering_metrics(*snapshot.tiering, page);
+  if (snapshot.schedule != nullptr) add_schedule_metrics(snapshot, page);
+  if (snapshot.tiering != nullptr) add_tiering_metrics(snapshot, page);
   page.gauge("kafka_coordinator_group_groupmetadatamanager_numgroups", "consumer groups").add(snapshot.group_count);
   page.gauge("kafka_coordinator_group_groupmetadatamanager_numoffsets", "committed offsets of all groups")
       .add(snapshot.committed_offsets);
   if (snapshot.detail == MetricsDetail::kBroker) return;
   page.gauge("kafka_consumergroup_members", "members of a group");
-  for (const GroupFigures& group : snapshot.groups) page.add(group.members, {{"consumergroup", group.name}});
-  const auto labels = [&](const GroupTopicFigures& topic) {
-    return MetricFamilies::Labels{{"consumergroup", snapshot.groups[topic.group].name}, {"topic", topic.topic}};
+  page.add_each(snapshot.groups, [](const GroupFigures& group, MetricFamilies& out) {
+    if (group.is_listed) out.add(group.members, {{"consumergroup", group.name}});
+  });
+  const auto labels = [&snapshot](const GroupTopicFigures& of) {
+    return MetricFamilies::Labels{{"consumergroup", snapshot.groups[of.group].name}, {"topic", std::string(of.topic)}};
   };
   page.gauge("kafka_consumergroup_lag_sum", "consumer lag of the group, summed over the topic's partitions");
-  for (const GroupTopicFigures& topic : snapshot.group_topics)
-    if (const auto total = topic.lag.total()) page.add(*total, labels(topic));
+  page.add_each(snapshot.group_topics, [labels](const GroupTopicFigures& topic, MetricFamilies& out) {
+    if (const auto total = topic.lag.total()) out.add(*total, labels(topic));
+  });
   page.gauge("braid_consumergroup_unknown_lag_partitions",
              "partitions of the topic on which the group's lag is unknown");
-  for (const GroupTopicFigures& topic : snapshot.group_topics) page.add(topic.lag.unknown_partitions, labels(topic));
+  page.add_each(snapshot.group_topics, [labels](const GroupTopicFigures& topic, MetricFamilies& out) {
+    out.add(topic.lag.unknown_partitions, labels(topic));
+  });
   if (snapshot.detail != MetricsDetail::kPartitions) return;
-  const auto partition_labels = [&](const GroupOffsetFigures& offset) {
+  const auto partition_labels = [&snapshot, labels](const GroupOffsetFigures& offset) {
     MetricFamilies::Labels of = labels(snapshot.group_topics[offset.of]);
     of.push_back({"partition", std::to_string(offset.partition)});
     return of;
   };
   page.gauge("kafka_consumergroup_current_offset", "the offset that the group has committed");
-  for (const GroupOffsetFigures& offset : snapshot.group_offsets) page.add(offset.offset, partition_labels(offset));
+  page.add_each(snapshot.group_offsets, [partition_labels](const GroupOffsetFigures& offset, MetricFamilies& out) {
+    out.add(offset.offset, partition_labels(offset));
+  });
   page.gauge("kafka_consumergroup_lag", "consumer lag: high watermark minus committed offset");
-  for (const GroupOffsetFigures& offset : snapshot.group_offsets)
-    if (offset.lag) page.add(*offset.lag, partition_labels(offset));
+  page.add_each(snapshot.group_offsets, [partition_labels](const GroupOffsetFigures& offset, MetricFamilies& out) {
+    if (offset.lag) out.add(*offset.lag, partition_labels(offset));
+  });
 }
 
 }  // namespace braid::broker

@@ -1,5 +1,6 @@
 #include "broker/http/http_server.h"
 
+#include <fmt/core.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 
@@ -38,6 +39,7 @@ using Parser = http::request_parser<http::empty_body>;
 using Response = http::response<http::string_body>;
 
 constexpr auto kAsTuple = asio::as_tuple(asio::use_awaitable);
+constexpr unsigned kChunkedHttpVersionMin = 11;  // in HTTP/1.0, a streamed body ends with its connection
 
 Response response(HttpReply reply, unsigned http_version, bool keep_alive) {
   Response made;
@@ -49,7 +51,11 @@ Response response(HttpReply reply, unsigned http_version, bool keep_alive) {
   made.set("Content-Security-Policy", "default-src 'self'; base-uri 'none'; frame-ancestors 'none'");
   made.body() = std::move(reply.body);
   made.keep_alive(keep_alive);
-  made.prepare_payload();
+  if (reply.streamed_body == nullptr) {
+    made.prepare_payload();
+  } else {
+    made.chunked(http_version >= kChunkedHttpVersionMin);
+  }
   return made;
 }
 
@@ -92,6 +98,10 @@ asio::awaitable<void> store_http_reply(const HttpServer::Handler& handler, const
                                        std::optional<HttpReply>& reply) {
   auto answering = handler(request);
   reply = co_await std::move(answering);
+}
+
+asio::awaitable<void> store_http_part(HttpBody& body, std::optional<std::string>& part) {
+  part = co_await body.next_part();
 }
 
 }  // namespace
@@ -142,6 +152,11 @@ class HttpServer::Client : public std::enable_shared_from_this<Client> {
     deadline_.async_wait([weak = weak_from_this()](const error_code& cancelled) {
       if (const auto self = weak.lock(); self && !cancelled) self->abort();
     });
+  }
+
+  void stop_waiting_for_peer() {
+    idle_since_ = protocol::Instant::max();
+    deadline_.cancel();
   }
 
   /// The first byte tells a TLS handshake from a plain request. Returns whether the connection goes on.
@@ -198,8 +213,7 @@ class HttpServer::Client : public std::enable_shared_from_this<Client> {
       reply = HttpReply{.status = 400, .body = "use https: only /healthz and /readyz are served without TLS\n"};
     bool keep_alive = !reply && parser.keep_alive();
     if (!reply) {
-      idle_since_ = protocol::Instant::max();
-      deadline_.cancel();
+      stop_waiting_for_peer();
       auto answering = store_http_reply(handler, request, reply);
       account_->begin_request();
       if (is_health_check(request)) {
@@ -208,12 +222,15 @@ class HttpServer::Client : public std::enable_shared_from_this<Client> {
         co_await run_for_client(environment_.loop, account_, std::move(answering));
       }
     }
-    if (is_crowded_) keep_alive = false;
+    const std::shared_ptr<HttpBody> streamed = reply->streamed_body;
+    if (is_crowded_ || (streamed != nullptr && parser.get().version() < kChunkedHttpVersionMin)) keep_alive = false;
     const std::shared_ptr<const void> ticket = std::move(reply->ticket);
     Response sent = response(*std::move(reply), parser.get().version(), keep_alive);
     for (const std::string& value : request.www_authenticate) sent.insert(http::field::www_authenticate, value);
     if (sent.result_int() == 405) sent.set(http::field::allow, "GET, HEAD");
-    const bool written = co_await write(sent, parser.get().method() == http::verb::head);
+    const bool head_only = parser.get().method() == http::verb::head;
+    bool written = co_await write(sent, head_only);
+    if (written && streamed != nullptr && !head_only) written = co_await write_parts(*streamed, sent.chunked());
     wait_for_peer(kHttpReadMs);
     co_return written&& keep_alive;
   }
@@ -235,6 +252,28 @@ class HttpServer::Client : public std::enable_shared_from_this<Client> {
       pieces[0] = {};
     } while (!body.empty());
     co_return true;
+  }
+
+  /// Only the time that the peer takes counts toward kHttpWriteMs. The empty part at the end is the last chunk.
+  asio::awaitable<bool> write_parts(HttpBody& body, bool is_chunked) {
+    std::chrono::nanoseconds time_left = std::chrono::milliseconds(kHttpWriteMs);
+    while (true) {
+      stop_waiting_for_peer();
+      std::optional<std::string> part;
+      co_await run_for_client(environment_.loop, account_, store_http_part(body, part));
+      if (!part) co_return false;
+      if (part->empty() && !is_chunked) co_return true;
+      const std::string size_line = fmt::format("{:x}\r\n", part->size());
+      const std::array<protocol::ByteView, 3> chunk{protocol::as_bytes(size_line), protocol::as_bytes(*part),
+                                                    protocol::as_bytes(std::string_view("\r\n"))};
+      const std::span<const protocol::ByteView> pieces =
+          std::span(chunk).subspan(is_chunked ? 0 : 1, is_chunked ? 3 : 1);
+      const protocol::Instant began = environment_.clock.now();
+      wait_for_peer(std::chrono::ceil<std::chrono::milliseconds>(time_left).count());
+      const protocol::Result<void> written = co_await stream_.write_all(pieces, Stream::kNoTimeout);
+      if (written.has_error() || part->empty()) co_return written.has_value();
+      time_left -= environment_.clock.now() - began;
+    }
   }
 
   const Environment environment_;

@@ -9,6 +9,7 @@
 #include <functional>
 #include <list>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,12 +34,22 @@ struct HttpRequest {
 /// Whether it is for /healthz or /readyz, which need neither TLS nor a login.
 bool is_health_check(const HttpRequest& request);
 
+/// A response body that is produced while it is sent. Used on the server's loop.
+class HttpBody {
+ public:
+  virtual ~HttpBody() = default;
+  /// Called when the previous part has been sent. Returns an empty string at the end, and nothing if the response is
+  /// abandoned, which closes the connection.
+  virtual boost::asio::awaitable<std::optional<std::string>> next_part() = 0;
+};
+
 /// What is answered to one HTTP request.
 struct HttpReply {
   unsigned status = 200;
   std::string_view content_type = "text/plain; charset=utf-8";  // a constant
   std::string body{};
-  std::shared_ptr<const void> ticket{};  // dropped when the answer has left
+  std::shared_ptr<const void> ticket{};       // dropped when the answer has left
+  std::shared_ptr<HttpBody> streamed_body{};  // replaces `body`
 };
 
 /// Serves GET and HEAD over HTTP/1.1 on one address, for monitoring; bounds: broker/limits.h. On the loop of its

@@ -133,13 +133,16 @@ void add_log(const MetricsSnapshot& snapshot, MetricFamilies& page) {
   page.gauge("braid_memory_limit_bytes", "limit of a memory pool")
       .add(snapshot.tail_bytes_max, {{"of", "commitlog_tail"}})
       .add(snapshot.request_memory.limit_bytes, {{"of", "requests"}})
-      .add(snapshot.fetch_memory.limit_bytes, {{"of", "fetches"}});
+      .add(snapshot.fetch_memory.limit_bytes, {{"of", "fetches"}})
+      .add(snapshot.metrics_memory.limit_bytes, {{"of", "metrics"}});
   page.gauge("braid_memory_used_bytes", "bytes in use in a memory pool")
       .add(snapshot.request_memory.used_bytes, {{"of", "requests"}})
-      .add(snapshot.fetch_memory.used_bytes, {{"of", "fetches"}});
+      .add(snapshot.fetch_memory.used_bytes, {{"of", "fetches"}})
+      .add(snapshot.metrics_memory.used_bytes, {{"of", "metrics"}});
   page.gauge("braid_memory_waiting", "connections or fetches waiting for a memory pool")
       .add(snapshot.request_memory.waiting, {{"of", "requests"}})
-      .add(snapshot.fetch_memory.waiting, {{"of", "fetches"}});
+      .add(snapshot.fetch_memory.waiting, {{"of", "fetches"}})
+      .add(snapshot.metrics_memory.waiting, {{"of", "metrics"}});
   page.gauge("braid_fetch_sessions", "open fetch sessions").add(snapshot.fetch_sessions);
   add_mapped_reads(snapshot.mapped_reads, page);
   page.gauge("braid_produce_waiting_for_room", "Produce requests waiting for log space").add(snapshot.waiting_for_room);

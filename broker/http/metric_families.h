@@ -1,26 +1,26 @@
 #pragma once
 
 #include <prometheus/metric_family.h>
-#include <prometheus/text_serializer.h>
 
-#include <sstream>
+#include <cstddef>
+#include <deque>
+#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "protocol/base/check.h"
+
 namespace braid::broker {
 
-/// A page of families, each written as text when the next one begins: a family of 10,000 values takes some MiB.
+/// A page in the Prometheus text format, which is read in parts. Series whose number grows with the topics, partitions
+/// or groups are added with add_each(), and exist only while their part is rendered. One thread at a time.
 class MetricFamilies {
  public:
   using Labels = std::vector<prometheus::ClientMetric::Label>;
 
-  /// Values added from here on are of this family.
-  MetricFamilies& begin(prometheus::MetricType type, std::string name, std::string help) {
-    write_out();
-    family_ = {{std::move(name), std::move(help), type, {}}};
-    return *this;
-  }
+  /// Values added from here on belong to this family.
+  MetricFamilies& begin(prometheus::MetricType type, std::string name, std::string help);
   MetricFamilies& counter(std::string name, std::string help) {
     return begin(prometheus::MetricType::Counter, std::move(name), std::move(help));
   }
@@ -30,12 +30,23 @@ class MetricFamilies {
 
   template <class Number>
   MetricFamilies& add(Number value, Labels labels = {}) {
-    prometheus::MetricFamily& family = family_.front();
     prometheus::ClientMetric metric;
     metric.label = std::move(labels);
     metric.counter.value = metric.gauge.value = metric.untyped.value = static_cast<double>(value);
-    family.metric.push_back(std::move(metric));
+    samples_.push_back(std::move(metric));
     return *this;
+  }
+
+  /// Ends the family with the series of `items`. next_part() calls `add_item(item, page)`, which may only call add().
+  /// The items, and whatever the function refers to, must outlive this object.
+  template <class Items, class AddItem>
+  void add_each(const Items& items, AddItem add_item) {
+    protocol::check(!families_.empty() && !families_.back().add_next, "a family has one list of items");
+    families_.back().add_next = [next = items.begin(), end = items.end(), add_item](MetricFamilies& page) mutable {
+      if (next == end) return false;
+      add_item(*next++, page);
+      return true;
+    };
   }
 
   /// `unit`: what one of the counted values is of the unit that is shown.
@@ -50,23 +61,26 @@ class MetricFamilies {
       metric.histogram.bucket.push_back({metric.histogram.sample_count, end});
     }
     metric.histogram.sample_sum = static_cast<double>(counts.sum) * unit;
-    family_.front().metric.push_back(std::move(metric));
+    samples_.push_back(std::move(metric));
     return *this;
   }
 
-  /// The text of all; nothing is added afterwards.
-  std::string finish() {
-    write_out();
-    return std::move(text_).str();
-  }
+  /// About kMetricsPartBytes of whole lines, or an empty string at the end. No family may begin after the first call.
+  std::string next_part();
 
  private:
-  void write_out() {
-    if (!family_.empty()) prometheus::TextSerializer().Serialize(text_, family_);
-  }
+  struct Family {
+    prometheus::MetricFamily header;                     // without samples
+    std::string text = {};                               // rendered, but not read yet
+    std::function<bool(MetricFamilies&)> add_next = {};  // returns false after the last item
+  };
 
-  std::vector<prometheus::MetricFamily> family_;  // the one that is being filled, or none yet
-  std::ostringstream text_;
+  void end_family();
+  std::string render_samples(const prometheus::MetricFamily& header);
+
+  std::deque<Family> families_;
+  std::vector<prometheus::ClientMetric> samples_;  // not rendered yet
+  bool is_family_open_ = false;
 };
 
 }  // namespace braid::broker

@@ -20,10 +20,12 @@ void add_process(const MetricsSnapshot& snapshot, const ProcessFigures& process,
       .add(process.start_time_seconds);
 }
 
-std::string metrics_page(const MetricsSnapshot& snapshot, const GrowingFigures& before, const ProcessFigures& process) {
+MetricFamilies metrics_page(const MetricsSnapshot& snapshot, const GrowingFigures& before,
+                            const ProcessFigures& process) {
   MetricFamilies page;
   add_requests(snapshot, page);
   add_idle_shares(snapshot, before, page);
+  add_lane_turns(snapshot, page);
   add_connections(snapshot, page);
   add_authentication(snapshot, page);
   add_authorization(snapshot, page);
@@ -39,7 +41,7 @@ std::string metrics_page(const MetricsSnapshot& snapshot, const GrowingFigures& 
   add_mirror(snapshot, page);
   add_process(snapshot, process, page);
   add_telemetry(snapshot, page);
-  return page.finish();
+  return page;
 }
 
 }  // namespace braid::broker

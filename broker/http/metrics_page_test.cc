@@ -17,7 +17,9 @@ constexpr Instant kStart{std::chrono::hours(1)};
 
 /// Of the metric with this name, and its labels if it has some; -1: it is not there.
 double value_of(const MetricsSnapshot& snapshot, const GrowingFigures& before, const std::string& metric) {
-  const std::string page = "\n" + metrics_page(snapshot, before, {});
+  MetricFamilies families = metrics_page(snapshot, before, {});
+  std::string page = "\n";
+  for (std::string part = families.next_part(); !part.empty(); part = families.next_part()) page += part;
   const std::size_t at = page.find("\n" + metric + " ");
   if (at == std::string::npos) return -1;
   const std::size_t begin = at + metric.size() + 2;

@@ -3,9 +3,11 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -26,6 +28,7 @@
 #include "broker/partition/disk_state.h"
 #include "broker/partition/log_figures.h"
 #include "broker/partition/topic_counters.h"
+#include "broker/runtime/turn_meter.h"
 #include "storage/cleaner/cleaner.h"
 #include "storage/statistics/log_footprint.h"
 
@@ -39,9 +42,11 @@ struct MirrorReport;
 struct TelemetrySnapshot;
 
 struct TopicFigures {
-  std::string name;
+  std::string_view name;  // borrowed from the snapshot's image
   std::size_t partitions = 0;
-  TopicCounters counters;
+  TopicCounters counters = {};
+  float recent_bytes = 0;  // this and the next are set only for kSummary
+  bool has_recent_remote_errors = false;
 };
 
 struct PartitionFigures {
@@ -68,12 +73,14 @@ struct TransactionFigures {
 struct GroupFigures {
   std::string name;
   std::size_t members = 0;
+  bool is_share_group = false;
+  bool is_listed = true;  // a summary leaves out most groups
 };
 
 /// What one group has left of one topic.
 struct GroupTopicFigures {
-  std::size_t group = 0;  // place in `groups`
-  std::string topic;
+  std::size_t group = 0;   // place in `groups`
+  std::string_view topic;  // borrowed from the snapshot's image
   LagSum lag = {};
 };
 
@@ -112,11 +119,19 @@ struct MemoryFigures {
 };
 
 /// How much a page of metrics tells.
-enum class MetricsDetail : std::uint8_t { kBroker, kTopics, kPartitions };
+enum class MetricsDetail : std::uint8_t { kBroker, kSummary, kTopics, kPartitions };
 
 /// All that is counted, at about one moment. Gathered by those who own the parts, then only read. A value.
 struct MetricsSnapshot {
+  /// Whether the page has all series of this topic.
+  bool lists(std::string_view topic) const {
+    return detail >= MetricsDetail::kTopics || busiest_topics.contains(topic);
+  }
+
   MetricsDetail detail = MetricsDetail::kTopics;
+  std::shared_ptr<const MetadataImage> image;
+  std::set<std::string_view> busiest_topics;  // kSummary
+  float activity_decay = 1;                   // kSummary: of TopicActivity, since the previous summary
   // Of the loops.
   std::map<std::int16_t, RequestSum> requests;
   std::vector<ConnectionFigures> loops;
@@ -124,21 +139,22 @@ struct MetricsSnapshot {
   const AuditLog* audit = nullptr;                 // likewise
   const Authorizer* authorizer = nullptr;          // likewise
   const ClientQuotas* quotas = nullptr;            // likewise
-  // Of the lane.
+  // Of the lane. Long lists are deques, which grow without copying.
+  TurnMeter::Statistics lane_turns;
   TopicCounters all_topics;
   std::size_t topic_count = 0;
   std::size_t partition_count = 0;
   ReplicationFigures replication;
-  std::vector<TopicFigures> topics;          // from kTopics on
-  std::vector<PartitionFigures> partitions;  // kPartitions
+  std::deque<TopicFigures> topics;          // from kSummary on
+  std::deque<PartitionFigures> partitions;  // kPartitions
   std::size_t active_group_partitions = 0;
   std::size_t loading_group_partitions = 0;
   std::map<std::pair<GroupType, GroupState>, std::size_t> groups_by_state;
   std::size_t group_count = 0;
   std::size_t committed_offsets = 0;
-  std::vector<GroupFigures> groups;               // from kTopics on
-  std::vector<GroupTopicFigures> group_topics;    // from kTopics on
-  std::vector<GroupOffsetFigures> group_offsets;  // kPartitions; kGroupOffsetsShownMax at most
+  std::deque<GroupFigures> groups;               // from kSummary on
+  std::deque<GroupTopicFigures> group_topics;    // from kSummary on
+  std::deque<GroupOffsetFigures> group_offsets;  // kPartitions; kGroupOffsetsShownMax at most
   TransactionFigures transactions;
   ShareFigures share;
   std::shared_ptr<const ScheduleFigures> schedule;  // may be null
@@ -148,11 +164,11 @@ struct MetricsSnapshot {
   std::shared_ptr<const TelemetrySnapshot> telemetry;  // null without subscriptions and client instances
   std::vector<DirectoryFigures> directories;
   std::size_t offline_replicas = 0;
-  LogFigures log;  // this and the next four cover all online directories
+  LogFigures log;  // this and the next three cover all online directories
   DiskState disk = DiskState::kHealthy;
   std::chrono::nanoseconds disk_stall{0};
   storage::LogFootprint footprint;
-  std::shared_ptr<const storage::CleanerStatus> cleaner;  // null without a data directory
+  std::shared_ptr<const storage::CleanerStatus> cleaner;  // set by merge_cleaner_statuses(); may be null
   std::int64_t partition_bytes = 0;                       // of the log's files: what belongs to a partition
   std::int64_t queue_units = 0;
   std::int64_t queue_bytes = 0;
@@ -164,6 +180,7 @@ struct MetricsSnapshot {
   std::size_t waiting_for_room = 0;
   MemoryFigures request_memory;
   MemoryFigures fetch_memory;
+  MemoryFigures metrics_memory;  // without this page
   // Of the configuration.
   std::int32_t node_id = 0;
   std::string layout;

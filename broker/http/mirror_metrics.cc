@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/http/metrics_summary.h"
 #include "broker/mirror/status/mirror_report.h"
 
 namespace braid::broker {
@@ -22,17 +23,23 @@ void add_mirror(const MetricsSnapshot& snapshot, MetricFamilies& page) {
       .add(std::ranges::count_if(report.topics, [](const auto& entry) { return entry.second.source_grows; }));
   if (snapshot.detail == MetricsDetail::kBroker) return;
   page.gauge("braid_mirror_uncopied_offsets", "offsets that the source of a promoted topic has beyond the copy");
-  for (const auto& [name, topic] : report.topics)
-    if (topic.uncopied_offsets >= 0) page.add(topic.uncopied_offsets, {{"topic", name}});
+  add_by_topic(snapshot, page, report.topics, [](const MirrorTopicReport& topic) {
+    return topic.uncopied_offsets >= 0 ? std::optional(topic.uncopied_offsets) : std::nullopt;
+  });
   page.gauge("braid_mirror_lag_offsets", "offsets that a topic's partitions led here are behind the source");
-  for (const auto& [name, topic] : report.topics)
-    if (const auto lag = topic.reported_lag(); lag && !topic.partitions.empty()) page.add(*lag, {{"topic", name}});
+  add_by_topic(snapshot, page, report.topics, [](const MirrorTopicReport& topic) {
+    return topic.partitions.empty() ? std::nullopt : topic.reported_lag();
+  });
   page.gauge("braid_mirror_last_fetch_seconds", "age of the source's end offsets from which the lag is computed");
-  for (const auto& [name, topic] : report.topics)
-    if (topic.age_ms() != kNeverMs) page.add(static_cast<double>(topic.age_ms()) / 1000, {{"topic", name}});
+  const auto age_seconds = [](const MirrorTopicReport& topic) {
+    return topic.age_ms() != kNeverMs ? std::optional(static_cast<double>(topic.age_ms()) / 1000) : std::nullopt;
+  };
+  add_by_topic(snapshot, page, report.topics, age_seconds, kAlertMirrorFetchAgeSeconds);
   page.gauge("braid_mirror_topic_error", "1 for the cause that keeps a topic from being mirrored");
-  for (const auto& [name, topic] : report.topics)
-    if (!topic.error.empty()) page.add(1, {{"topic", name}, {"cause", topic.error.cause}});
+  page.add_each(report.topics, [&snapshot](const auto& entry, MetricFamilies& out) {
+    const auto& [name, topic] = entry;
+    if (!topic.error.empty() && snapshot.lists(name)) out.add(1, {{"topic", name}, {"cause", topic.error.cause}});
+  });
 }
 
 }  // namespace braid::broker

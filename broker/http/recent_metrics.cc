@@ -50,6 +50,14 @@ void add_idle_shares(const MetricsSnapshot& snapshot, const GrowingFigures& befo
       .add(share);
 }
 
+void add_lane_turns(const MetricsSnapshot& snapshot, MetricFamilies& page) {
+  page.gauge("braid_lane_longest_turn_seconds",
+             "most CPU time for which one step kept the lane from all other work, over the last one to two minutes")
+      .add(Seconds(snapshot.lane_turns.longest).count());
+  page.counter("braid_lane_long_turns_total", "such steps that took more than 20 ms of CPU time")
+      .add(snapshot.lane_turns.long_count);
+}
+
 void add_sync_times(const MetricsSnapshot& snapshot, const GrowingFigures& before, MetricFamilies& page) {
   constexpr std::array kQuantiles = {std::pair("0.50", 0.50), std::pair("0.75", 0.75), std::pair("0.95", 0.95),
                                      std::pair("0.98", 0.98), std::pair("0.99", 0.99), std::pair("0.999", 0.999)};

@@ -2,6 +2,7 @@
 
 #include "broker/api/consumer_lag.h"
 #include "broker/http/metrics_parts.h"
+#include "broker/runtime/pacer.h"
 #include "broker/share/delivery/share_sessions.h"
 
 namespace braid::broker {
@@ -20,25 +21,39 @@ ShareFigures share_figures(const Node& node) {
           delivery.counters.deleted_while_waiting};
 }
 
-std::vector<SharePosition> share_positions(const Node& node) {
-  std::vector<SharePosition> positions;
-  for (const auto& state_log : node.share_coordinator.runtime().logs()) {
+boost::asio::awaitable<std::deque<SharePosition>> share_positions(const Node& node) {
+  std::deque<SharePosition> positions;
+  Pacer pacer;
+  const auto logs = node.share_coordinator.runtime().logs();
+  for (const auto& state_log : logs) {
     if (!state_log->is_loaded()) continue;
-    for (const auto& [key, entry] : state_log->table().entries())
-      positions.push_back({key.group, key.topic, key.partition, entry.state.start_offset, entry.state.complete_count});
+    const auto& entries = state_log->table().entries();
+    for (auto next = entries.begin(); next != entries.end();) {
+      const ShareKey key = next->first;
+      const ShareState& state = next->second.state;
+      positions.push_back({key.group, key.topic, key.partition, state.start_offset, state.complete_count});
+      ++next;
+      if (!pacer.due()) continue;
+      co_await pacer.yield();
+      next = entries.upper_bound(key);
+    }
   }
-  return positions;
+  co_return positions;
 }
 
-void add_share_lags(const Node& node, const std::vector<SharePosition>& positions, const HighWatermarks& watermarks,
-                    ShareFigures& figures) {
+boost::asio::awaitable<void> add_share_lags(const Node& node, const std::deque<SharePosition>& positions,
+                                            const HighWatermarks& watermarks, ShareFigures& figures) {
   const auto image = node.metadata.image();
+  Pacer pacer;
   for (const SharePosition& each : positions) {
+    if (pacer.due()) co_await pacer.yield();
     const TopicImage* const topic = image->find(each.topic);
     if (topic == nullptr) continue;
     const ShareState state{.start_offset = each.start_offset, .complete_count = each.complete_count};
-    figures.lags[{each.group, topic->name}].add(
-        share_lag(watermarks, image->stored_topic(*topic), each.partition, state));
+    const ShareTopicLag none{.partitions_elsewhere = topic->partition_count};
+    ShareTopicLag& lag = figures.lags.try_emplace({each.group, topic->name}, none).first->second;
+    lag.sum.add(share_lag(watermarks, image->stored_topic(*topic), each.partition, state));
+    --lag.partitions_elsewhere;
   }
 }
 
@@ -62,11 +77,15 @@ void add_share_metrics(const ShareFigures& figures, MetricFamilies& page) {
   page.add(figures.dropped_dead_letters, {{"outcome", "dropped"}});
   if (figures.lags.empty()) return;
   page.gauge("braid_share_group_lag", "incomplete offsets in the partitions whose state this broker stores");
-  for (const auto& [names, lag] : figures.lags)
-    if (const auto total = lag.total()) page.add(*total, {{"group", names.first}, {"topic", names.second}});
+  page.add_each(figures.lags, [](const auto& entry, MetricFamilies& out) {
+    const auto& [names, lag] = entry;
+    if (const auto total = lag.sum.total()) out.add(*total, {{"group", names.first}, {"topic", names.second}});
+  });
   page.gauge("braid_share_group_unknown_lag_partitions", "those partitions whose lag is unknown");
-  for (const auto& [names, lag] : figures.lags)
-    page.add(lag.unknown_partitions, {{"group", names.first}, {"topic", names.second}});
+  page.add_each(figures.lags, [](const auto& entry, MetricFamilies& out) {
+    const auto& [names, lag] = entry;
+    out.add(lag.sum.unknown_partitions, {{"group", names.first}, {"topic", names.second}});
+  });
 }
 
 }  // namespace braid::broker

@@ -1,12 +1,13 @@
 #pragma once
 
 #include <array>
+#include <boost/asio/awaitable.hpp>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "broker/api/lag_sum.h"
 #include "protocol/base/uuid.h"
@@ -14,8 +15,13 @@
 namespace braid::broker {
 
 class HighWatermarks;
-class MetricFamilies;
 struct Node;
+
+/// A share group's lag on those partitions of a topic whose state this broker stores.
+struct ShareTopicLag {
+  LagSum sum = {};
+  std::int32_t partitions_elsewhere = 0;
+};
 
 /// The share sessions of this broker, and the share partitions whose state it stores.
 struct ShareFigures {
@@ -29,7 +35,7 @@ struct ShareFigures {
   std::uint64_t dropped_dead_letters = 0;
   std::int64_t waiting = 0;
   std::uint64_t deleted_while_waiting = 0;
-  std::map<std::pair<std::string, std::string>, LagSum> lags = {};  // by group and topic
+  std::map<std::pair<std::string, std::string>, ShareTopicLag> lags = {};  // by group and topic
 };
 
 /// How far a share group has come in a partition whose state this broker stores.
@@ -43,11 +49,9 @@ struct SharePosition {
 
 /// Without the lags. Lane, as are the next two.
 ShareFigures share_figures(const Node& node);
-std::vector<SharePosition> share_positions(const Node& node);
+boost::asio::awaitable<std::deque<SharePosition>> share_positions(const Node& node);
 /// The positions must have been read before the watermarks were loaded, so that none seems to be beyond the end.
-void add_share_lags(const Node& node, const std::vector<SharePosition>& positions, const HighWatermarks& watermarks,
-                    ShareFigures& figures);
-
-void add_share_metrics(const ShareFigures& figures, MetricFamilies& page);
+boost::asio::awaitable<void> add_share_lags(const Node& node, const std::deque<SharePosition>& positions,
+                                            const HighWatermarks& watermarks, ShareFigures& figures);
 
 }  // namespace braid::broker

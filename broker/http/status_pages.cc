@@ -4,10 +4,7 @@
 #include <array>
 #include <utility>
 
-#include "broker/http/metrics_page.h"
-#include "broker/limits.h"
-#include "broker/runtime/process_figures.h"
-#include "broker/runtime/spawn.h"
+#include "broker/http/limits.h"
 #include "broker/runtime/timer.h"
 
 namespace braid::broker {
@@ -18,13 +15,6 @@ namespace asio = boost::asio;
 constexpr unsigned kUnavailable = 503;
 constexpr unsigned kNotFound = 404;
 constexpr std::string_view kMetricsText = "text/plain; version=0.0.4; charset=utf-8";
-
-/// A page on its way through the threads.
-struct Page {
-  explicit Page(asio::io_context& loop) : made(loop) {}
-  std::string text;
-  Timer made;  // never expires; cancelled when the text is there
-};
 
 bool query_has(std::string_view query, std::string_view parameter) {
   while (!query.empty()) {
@@ -54,6 +44,7 @@ asio::awaitable<HttpReply> StatusPages::answer(const std::string& target) {
   if (!is_public && path != "/metrics")
     co_return HttpReply{.status = kNotFound, .body = "served here: /healthz /readyz /metrics /public_metrics\n"};
   MetricsDetail detail = is_public ? MetricsDetail::kBroker : MetricsDetail::kTopics;
+  if (!is_public && query_has(query, "detail=summary")) detail = MetricsDetail::kSummary;
   if (!is_public && query_has(query, "detail=partition")) detail = MetricsDetail::kPartitions;
   auto answering = metrics(detail, !is_public && query_has(query, "detail=clients"));
   HttpReply reply = co_await std::move(answering);
@@ -77,20 +68,46 @@ HttpReply StatusPages::readiness(std::string_view query) const {
 }
 
 asio::awaitable<HttpReply> StatusPages::metrics(MetricsDetail detail, bool with_clients) {
-  if (*pages_ >= kMetricsPagesMax)
-    co_return HttpReply{.status = kUnavailable, .body = "too many concurrent metrics requests; retry later\n"};
-  ++*pages_;
-  std::shared_ptr<const void> ticket(this, [pages = pages_](const void*) { --*pages; });
-  const auto page = std::make_shared<Page>(loop_);
-  source_.gather(detail, with_clients, [this, page](std::shared_ptr<const MetricsSnapshot> gathered) {
-    const GrowingFigures before = growth_.before(gathered->growing);
-    workers_.run([page = page, &loop = loop_, before, snapshot = std::move(gathered)]() mutable {
-      page->text = metrics_page(*snapshot, before, process_figures());
-      post_to(loop, [back = std::move(page)] { back->made.cancel(); });
-    });
-  });
-  co_await page->made.wait();
-  co_return HttpReply{.content_type = kMetricsText, .body = std::move(page->text), .ticket = std::move(ticket)};
+  const std::uint64_t request = ++request_count_;
+  queue_.insert(request);
+  const protocol::Instant deadline = clock_.now() + kMetricsWaitMax;
+  while (*queue_.begin() != request || !make_room()) {
+    if (clock_.now() >= deadline) {
+      queue_.erase(request);
+      co_return HttpReply{.status = kUnavailable, .body = "too many concurrent metrics requests; retry later\n"};
+    }
+    co_await delay(kMetricsWaitStep);
+  }
+  auto snapshot = std::make_shared<MetricsSnapshot>();
+  snapshot->detail = detail;
+  snapshot->metrics_memory = {held_bytes(), memory_limit_bytes_, queue_.size() - 1};
+  co_await source_.gather(snapshot, with_clients);
+  const GrowingFigures before = growth_.before(snapshot->growing);
+  const auto response = std::make_shared<MetricsResponse>(loop_, workers_, clock_);
+  co_await response->prepare(std::move(snapshot), before);
+  responses_.push_back(response);
+  queue_.erase(request);
+  HttpReply reply{.content_type = kMetricsText};
+  reply.streamed_body = response;
+  co_return reply;
+}
+
+std::size_t StatusPages::held_bytes() {
+  std::erase_if(responses_, [](const auto& response) { return response.expired(); });
+  std::size_t bytes = 0;
+  for (const auto& response : responses_) bytes += response.lock()->held_bytes();
+  return bytes;
+}
+
+/// Abandons the pages of the slowest readers if that is necessary. Returns whether another page may begin.
+bool StatusPages::make_room() {
+  while (held_bytes() >= memory_limit_bytes_) {
+    const auto delay_of = [](const auto& response) { return response.lock()->reader_delay(); };
+    const std::shared_ptr<MetricsResponse> slowest = std::ranges::max_element(responses_, {}, delay_of)->lock();
+    if (slowest->reader_delay() < kMetricsReaderDelayMax) return false;
+    slowest->abandon();
+  }
+  return true;
 }
 
 }  // namespace braid::broker

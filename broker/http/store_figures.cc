@@ -67,12 +67,28 @@ void add_partition(const Partition& partition, const PartitionHealth& health, Me
        .health = health});
 }
 
+/// `partition` is any of the topic's.
+void add_topic(const TopicImage& topic, Partition& partition, MetricsSnapshot& snapshot) {
+  constexpr float kRecentErrorsMin = 0.01F;  // one error decays to this in over six minutes
+  if (snapshot.detail == MetricsDetail::kBroker) return;
+  TopicFigures figures{topic.name, static_cast<std::size_t>(topic.partition_count), partition.counters()};
+  if (snapshot.detail == MetricsDetail::kSummary) {
+    TopicActivity& activity = partition.activity();
+    activity.update(figures.counters, snapshot.activity_decay);
+    figures.recent_bytes = activity.bytes;
+    figures.has_recent_remote_errors = activity.remote_errors >= kRecentErrorsMin;
+    if (figures.recent_bytes < 1 && !figures.has_recent_remote_errors) return;
+  }
+  snapshot.topics.push_back(figures);
+}
+
 asio::awaitable<void> add_topics(const Node& node, std::shared_ptr<MetricsSnapshot> snapshot) {
   PartitionRegistry& registry = node.registry;
-  const auto image = node.metadata.image();
+  const auto image = snapshot->image;
   Turn turn;
   for (const auto& topic : image->by_name) {
     ++snapshot->topic_count;
+    if (topic->settings->view && turn.is_over(1)) co_await yield_to(registry.lane().loop());
     if (topic->settings->view) continue;
     bool is_new = true;
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {
@@ -82,31 +98,24 @@ asio::awaitable<void> add_topics(const Node& node, std::shared_ptr<MetricsSnapsh
       if (health.leader == image->node_id) snapshot->replication.led.add(health);
       Partition* const partition = registry.find(topic->id, index);
       if (partition == nullptr) continue;  // on other brokers, or being created
-      if (is_new && snapshot->detail != MetricsDetail::kBroker)
-        snapshot->topics.push_back(
-            {topic->name, static_cast<std::size_t>(topic->partition_count), partition->counters()});
+      if (is_new) add_topic(*topic, *partition, *snapshot);
       is_new = false;
       add_partition(*partition, health, *snapshot);
     }
   }
 }
 
-/// What the snapshot's last group has left of a topic. Returns the number of partitions that it looked at.
-std::size_t add_group_topic(const Node& node, const HighWatermarks& watermarks, const std::string& name,
-                            const DurableGroups::Partitions& offsets, MetricsSnapshot& snapshot) {
-  const auto image = node.metadata.image();
-  const TopicImage* const topic = image->find_stored(name);
-  if (topic == nullptr) return 0;
-  GroupTopicFigures& figures = snapshot.group_topics.emplace_back(GroupTopicFigures{snapshot.groups.size() - 1, name});
-  for (std::int32_t index = 0; index < topic->partition_count; ++index) {
-    const CommittedOffset* const committed = find_commit(offsets, index);
-    const std::optional<std::int64_t> lag = committed_lag(watermarks, *topic, index, committed);
-    figures.lag.add(lag);
-    if (committed != nullptr && snapshot.detail == MetricsDetail::kPartitions &&
-        snapshot.group_offsets.size() < kGroupOffsetsShownMax)
+/// Adds some partitions to the snapshot's last pair of a group and a topic, from `begin` on. Returns their number.
+std::int32_t add_group_partitions(const TopicLag& topic, std::int32_t begin, MetricsSnapshot& snapshot) {
+  const std::int32_t count = std::min(topic.partition_count() - begin, static_cast<std::int32_t>(kFiguresAtOnceMax));
+  for (std::int32_t index = begin; index < begin + count; ++index) {
+    const std::optional<std::int64_t> lag = topic.add_to(snapshot.group_topics.back().lag, index);
+    if (snapshot.detail != MetricsDetail::kPartitions || snapshot.group_offsets.size() == kGroupOffsetsShownMax)
+      continue;
+    if (const CommittedOffset* const committed = topic.committed(index))
       snapshot.group_offsets.push_back({snapshot.group_topics.size() - 1, index, committed->offset, lag});
   }
-  return static_cast<std::size_t>(topic->partition_count);
+  return count;
 }
 
 /// Groups and their topics are found again by name after each turn: any of them may be gone.
@@ -116,12 +125,21 @@ asio::awaitable<void> add_groups(const Node& node, const HighWatermarks& waterma
   Turn turn;
   for (auto group = groups.groups().begin(); group != groups.groups().end();) {
     const std::string name = group->first;
-    snapshot->groups.push_back({name, machine.groups().summarize(name).member_count});
-    const SubscribedTopics topics = consumed_topics_of(machine, name);
-    for (const std::string& topic : topics) {
-      const std::size_t partitions =
-          add_group_topic(node, watermarks, topic, committed_offsets_of(machine, name, topic), *snapshot);
-      if (turn.is_over(partitions)) co_await yield_to(node.lane.loop());
+    const ListedGroup listed = machine.groups().summarize(name);
+    snapshot->groups.push_back({name, listed.member_count, listed.type == GroupType::kShare});
+    ConsumedTopics topics(machine, name);
+    while (const std::optional<std::string> topic_name = topics.next()) {
+      const TopicImage* const topic = snapshot->image->find(*topic_name);
+      if (topic == nullptr && turn.is_over(1)) co_await yield_to(node.lane.loop());
+      if (topic == nullptr) continue;
+      const TopicImage& stored = snapshot->image->stored_topic(*topic);
+      snapshot->group_topics.push_back({snapshot->groups.size() - 1, topic->name});
+      for (std::int32_t begin = 0; begin < stored.partition_count;) {
+        const std::int32_t count =
+            add_group_partitions(TopicLag(watermarks, machine, name, topic->name, stored), begin, *snapshot);
+        begin += count;
+        if (turn.is_over(static_cast<std::size_t>(count))) co_await yield_to(node.lane.loop());
+      }
     }
     if (turn.is_over(1)) co_await yield_to(node.lane.loop());
     group = groups.groups().upper_bound(name);
@@ -132,12 +150,12 @@ asio::awaitable<void> add_all_groups(const Node& node, std::shared_ptr<MetricsSn
   HighWatermarks watermarks(node);
   snapshot->share = share_figures(node);
   if (snapshot->detail != MetricsDetail::kBroker) {
-    const std::vector<SharePosition> positions = share_positions(node);
+    const std::deque<SharePosition> positions = co_await share_positions(node);
     co_await watermarks.load();
-    add_share_lags(node, positions, watermarks, snapshot->share);
+    co_await add_share_lags(node, positions, watermarks, snapshot->share);
   }
-  snapshot->schedule = schedule_figures(node);
-  snapshot->tiering = tiering_figures(node);
+  snapshot->schedule = co_await schedule_figures(node);
+  snapshot->tiering = co_await tiering_figures(node);
   const auto logs = node.groups.logs();
   Turn turn;
   for (const auto& log : logs) {
@@ -192,17 +210,16 @@ asio::awaitable<void> add_queue_figures(const Node& node, std::shared_ptr<Metric
     const storage::QueueFormats* const formats = directory == nullptr ? nullptr : directory->queue_formats();
     if (formats == nullptr) continue;
     snapshot->converting_queues += formats->pending_count();
-    const QueueUsages usages = co_await measure_queues(*store);
-    for (const auto& [topic, usage] : usages) {
-      snapshot->queue_bytes += usage.queue_bytes;
-      snapshot->compact_queues += usage.compact_partitions;
-    }
+    const storage::QueueUsage usage = co_await measure_all_queues(*store);
+    snapshot->queue_bytes += usage.queue_bytes;
+    snapshot->compact_queues += usage.compact_partitions;
   }
 }
 
 }  // namespace
 
 asio::awaitable<void> add_store_figures(const Node& node, std::shared_ptr<MetricsSnapshot> snapshot) {
+  snapshot->image = node.metadata.image();
   snapshot->offline_replicas = node.registry.offline()->size();
   snapshot->growing.syncs_us = snapshot->footprint.fsyncs_us.value_or(snapshot->log.groups.synced_us);
   add_metadata_log(node, *snapshot);

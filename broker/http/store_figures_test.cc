@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "broker/http/limits.h"
+#include "broker/runtime/spawn.h"
 #include "broker/testing/narrow_store.h"
 #include "broker/testing/test_groups.h"
 
@@ -124,6 +125,52 @@ TEST(StoreFigures, OfManyPartitionsAndOffsetsLetTheLaneGoOn) {
   EXPECT_GE(told.partition_count, std::size_t{kPartitions + kTopics * kCommitted});
   EXPECT_EQ(told.group_offsets.size(), std::size_t{kTopics * kCommitted});
   EXPECT_LE(most, kFiguresAtOnceMax + kCommitted) << "in one turn";
+}
+
+TEST(StoreFigures, AGroupWithManyTopicsOrOneWideTopicLetsTheLaneGoOn) {
+  constexpr int kTopics = 600;  // more than ConsumedTopics copies at once
+  constexpr std::int32_t kPartitions = 1'500;
+  GroupNode node;
+  node.find_coordinator();
+  create_topic(node, "wide", kPartitions);
+  for (std::int32_t i = 0; i < kPartitions; ++i) commit(node, 1, {.topic = "wide", .partition = i});  // beyond the end
+  for (int topic = 0; topic < kTopics; ++topic) {
+    const std::string name = "t" + std::to_string(topic);
+    create_topic(node, name);
+    ASSERT_EQ(commit(node, 0, {.topic = name}), ErrorCode::kNone);
+  }
+  std::int64_t before = 0;
+  std::int64_t most = 0;
+  const MetricsSnapshot told = gathered(node, MetricsDetail::kTopics, [&](const MetricsSnapshot& so_far) {
+    if (so_far.group_topics.empty()) return;
+    const std::int64_t unknown = so_far.group_topics.back().lag.unknown_partitions;
+    most = std::max(most, unknown - std::exchange(before, unknown));
+  });
+  ASSERT_EQ(told.group_topics.size(), kTopics + 1U);
+  EXPECT_TRUE(std::ranges::is_sorted(told.group_topics, {}, &GroupTopicFigures::topic));
+  EXPECT_EQ(before, kPartitions);
+  EXPECT_LE(most, std::int64_t{kFiguresAtOnceMax}) << "in one turn";
+}
+
+TEST(StoreFigures, ASummaryRanksTopicsByTheirTrafficSinceEarlierOnes) {
+  TestNode node;
+  create_topic(node, "quiet");
+  create_topic(node, "t");
+  store(node, 0, 8);
+  const auto recent_bytes = [&](float decay) {
+    const auto snapshot = std::make_shared<MetricsSnapshot>();
+    snapshot->detail = MetricsDetail::kSummary;
+    snapshot->activity_decay = decay;
+    bool done = false;
+    spawn(node.node().lane.loop(), add_store_figures(node.node(), snapshot), [&] { done = true; });
+    node.run_until([&] { return done; });
+    EXPECT_EQ(snapshot->topics.size(), 1U);
+    return snapshot->topics.at(0).recent_bytes;
+  };
+  const float first = recent_bytes(1);
+  EXPECT_GT(first, 0);
+  store(node, 0, 2);
+  EXPECT_FLOAT_EQ(recent_bytes(0.5F), first / 2 + first / 4);
 }
 
 TEST(StoreFigures, TellOfTheMetadataLogAsAQuorumOfOne) {

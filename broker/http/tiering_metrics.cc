@@ -6,7 +6,8 @@
 #include <utility>
 
 #include "broker/api/node.h"
-#include "broker/http/metric_families.h"
+#include "broker/http/metrics_parts.h"
+#include "broker/http/metrics_summary.h"
 #include "broker/tiering/service/tiering.h"
 #include "broker/tiering/service/tiering_status.h"
 
@@ -43,31 +44,35 @@ constexpr std::array<RemoteLogGauge, 6> kRemoteLogGauges{{
 
 }  // namespace
 
-std::shared_ptr<const TieringStatus> tiering_figures(const Node& node) {
-  TieringStatus status = node.tiering.status();
-  return status.is_used ? std::make_shared<const TieringStatus>(std::move(status)) : nullptr;
+boost::asio::awaitable<std::shared_ptr<const TieringStatus>> tiering_figures(const Node& node) {
+  TieringStatus status = co_await node.tiering.load_status();
+  co_return status.is_used ? std::make_shared<const TieringStatus>(std::move(status)) : nullptr;
 }
 
-void add_tiering_metrics(const TieringStatus& status, MetricFamilies& page) {
+void add_tiering_metrics(const MetricsSnapshot& snapshot, MetricFamilies& page) {
+  using Topic = TieringStatus::Topic;
+  const TieringStatus& status = *snapshot.tiering;
   const std::string prefix = "kafka_server_brokertopicmetrics_";
   const std::string total_note = " (broker total without the topic label)";
   for (const RemoteWriteCounter& metric : kRemoteWriteCounters) {
     page.counter(prefix + metric.name, metric.help + total_note).add(status.counts.*metric.member);
-    for (const auto& [name, topic] : status.topics) page.add(topic.counts.*metric.member, {{"topic", name}});
+    add_by_topic(snapshot, page, status.topics,
+                 [member = metric.member](const Topic& topic) { return topic.counts.*member; });
   }
   for (const RemoteLogGauge& metric : kRemoteLogGauges) {
     std::int64_t total = 0;
     for (const auto& entry : status.topics) total += entry.second.*metric.member;
     page.gauge(prefix + metric.name, metric.help + total_note).add(total);
-    for (const auto& [name, topic] : status.topics) page.add(topic.*metric.member, {{"topic", name}});
+    add_by_topic(snapshot, page, status.topics, metric.member);
   }
   page.gauge("braid_remote_upload_lag_seconds", "the longest time for which committed records have awaited an upload");
-  for (const auto& [name, topic] : status.topics) page.add(static_cast<double>(topic.lag_ms) / 1000, {{"topic", name}});
+  add_by_topic(snapshot, page, status.topics,
+               [](const Topic& topic) { return static_cast<double>(topic.lag_ms) / 1000; });
   page.gauge("braid_remote_upload_overdue_seconds", "by how much that time exceeds what the topic's keys allow");
-  for (const auto& [name, topic] : status.topics)
-    page.add(static_cast<double>(topic.overdue_ms) / 1000, {{"topic", name}});
+  const auto overdue_seconds = [](const Topic& topic) { return static_cast<double>(topic.overdue_ms) / 1000; };
+  add_by_topic(snapshot, page, status.topics, overdue_seconds, kAlertUploadOverdueSeconds);
   page.gauge("braid_remote_blocked_partitions", "partitions with a gap, a damaged manifest or an unreadable log");
-  for (const auto& [name, topic] : status.topics) page.add(topic.blocked_partitions, {{"topic", name}});
+  add_by_topic(snapshot, page, status.topics, &Topic::blocked_partitions, 0);
   page.gauge("braid_remote_store_available", "0 while this broker cannot use the object store")
       .add(status.problems.empty() ? 1 : 0);
   page.gauge("braid_remote_store_error", "1 for each activity that fails, with its cause");

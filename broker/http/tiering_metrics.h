@@ -1,15 +1,14 @@
 #pragma once
 
+#include <boost/asio/awaitable.hpp>
 #include <memory>
 
 namespace braid::broker {
 
-class MetricFamilies;
 struct Node;
 struct TieringStatus;
 
 /// Null unless the broker has an object store or some topic is tiered. Lane.
-std::shared_ptr<const TieringStatus> tiering_figures(const Node& node);
-void add_tiering_metrics(const TieringStatus& status, MetricFamilies& page);
+boost::asio::awaitable<std::shared_ptr<const TieringStatus>> tiering_figures(const Node& node);
 
 }  // namespace braid::broker

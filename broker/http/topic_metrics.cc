@@ -41,8 +41,11 @@ void add_remote_reads(const MetricsSnapshot& snapshot, MetricFamilies& page) {
     page.counter(std::string("kafka_server_brokertopicmetrics_") + metric.name + "_total",
                  std::string(metric.help) + " (broker total without the topic label)");
     page.add(snapshot.all_topics.*metric.member);
-    for (const TopicFigures& topic : snapshot.topics)
-      if (topic.counters.remote_fetch_requests > 0) page.add(topic.counters.*metric.member, {{"topic", topic.name}});
+    page.add_each(snapshot.topics, [&snapshot, member = metric.member](const TopicFigures& topic, MetricFamilies& out) {
+      const bool may_fire_alert = member == &TopicCounters::remote_fetch_errors && topic.has_recent_remote_errors;
+      if (topic.counters.remote_fetch_requests > 0 && (may_fire_alert || snapshot.lists(topic.name)))
+        out.add(topic.counters.*member, {{"topic", std::string(topic.name)}});
+    });
   }
   const RemoteReadStatistics& reads = snapshot.remote_reads;
   page.gauge("org_apache_kafka_storage_internals_log_remotestoragethreadpool_remotelogreadertaskqueuesize",
@@ -62,24 +65,29 @@ void add_topics(const MetricsSnapshot& snapshot, MetricFamilies& page) {
     page.counter(std::string("kafka_server_brokertopicmetrics_") + metric.name + "_total",
                  std::string(metric.help) + " (broker total without the topic label)");
     page.add(snapshot.all_topics.*metric.member);
-    for (const TopicFigures& topic : snapshot.topics)
-      if (topic.counters != TopicCounters{}) page.add(topic.counters.*metric.member, {{"topic", topic.name}});
+    page.add_each(snapshot.topics, [&snapshot, member = metric.member](const TopicFigures& topic, MetricFamilies& out) {
+      if (topic.counters != TopicCounters{} && snapshot.lists(topic.name))
+        out.add(topic.counters.*member, {{"topic", std::string(topic.name)}});
+    });
   }
   if (snapshot.tiering != nullptr) add_remote_reads(snapshot, page);
   if (snapshot.detail == MetricsDetail::kBroker) return;
   page.gauge("kafka_topic_partitions", "partitions of a topic");
-  for (const TopicFigures& topic : snapshot.topics) page.add(topic.partitions, {{"topic", topic.name}});
+  page.add_each(snapshot.topics, [&snapshot](const TopicFigures& topic, MetricFamilies& out) {
+    if (snapshot.lists(topic.name)) out.add(topic.partitions, {{"topic", std::string(topic.name)}});
+  });
 }
 
 void add_partitions(const MetricsSnapshot& snapshot, MetricFamilies& page) {
   using Value = std::function<std::int64_t(const PartitionFigures&)>;
   const auto family = [&](bool leaders_only, const char* name, const char* help, const Value& value) {
     page.gauge(name, help);
-    for (const PartitionFigures& partition : snapshot.partitions) {
-      if (leaders_only && partition.health.leader != snapshot.node_id) continue;
-      page.add(value(partition),
-               {{"topic", snapshot.topics[partition.topic].name}, {"partition", std::to_string(partition.index)}});
-    }
+    page.add_each(
+        snapshot.partitions, [&snapshot, leaders_only, value](const PartitionFigures& of, MetricFamilies& out) {
+          if (leaders_only && of.health.leader != snapshot.node_id) return;
+          out.add(value(of),
+                  {{"topic", std::string(snapshot.topics[of.topic].name)}, {"partition", std::to_string(of.index)}});
+        });
   };
   const auto each = std::bind_front(family, false);
   const auto led = std::bind_front(family, true);  // so that a cluster has one series for each partition

@@ -32,9 +32,10 @@ void add_transactions(const MetricsSnapshot& snapshot, MetricFamilies& page) {
       .add(figures.late_partitions);
   if (snapshot.detail != MetricsDetail::kPartitions) return;
   page.gauge("kafka_cluster_partition_laststableoffsetlag", "high watermark minus last stable offset");
-  for (const PartitionFigures& partition : snapshot.partitions)
-    page.add(partition.unstable_offsets,
-             {{"topic", snapshot.topics[partition.topic].name}, {"partition", std::to_string(partition.index)}});
+  page.add_each(snapshot.partitions, [&snapshot](const PartitionFigures& of, MetricFamilies& out) {
+    out.add(of.unstable_offsets,
+            {{"topic", std::string(snapshot.topics[of.topic].name)}, {"partition", std::to_string(of.index)}});
+  });
 }
 
 }  // namespace braid::broker

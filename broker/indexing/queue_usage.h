@@ -14,5 +14,7 @@ using QueueUsages = std::map<storage::TopicId, storage::QueueUsage>;
 /// Adds up the ConsumeQueues of each topic in the store, and lets the lane's other work run in between. The result is
 /// empty if the store has no ConsumeQueues or has failed. Lane only.
 boost::asio::awaitable<QueueUsages> measure_queues(const HostedStore& store);
+/// The same for all topics together.
+boost::asio::awaitable<storage::QueueUsage> measure_all_queues(const HostedStore& store);
 
 }  // namespace braid::broker

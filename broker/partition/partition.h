@@ -43,6 +43,7 @@ struct PartitionedTopic {
   std::shared_ptr<const TopicSettings> settings;
   TopicCounters counters{};
   bool replicated = false;  // in a cluster, all but the local copy of the metadata
+  TopicActivity activity{};
 };
 
 /// What the broker keeps of one partition besides its records: how far readers see, its producers, its readers. There
@@ -90,6 +91,7 @@ class Partition : public boost::intrusive::list_base_hook<boost::intrusive::tag<
   protocol::Result<void> check_leader_epoch(std::int32_t known) const;
   const TopicSettings& settings() const { return *topic_->settings; }
   TopicCounters& counters() { return topic_->counters; }
+  TopicActivity& activity() { return topic_->activity; }
 
   /// Readers see the records below it: those that no failure can take back.
   storage::Offset high_watermark() const { return high_watermark_; }

@@ -25,4 +25,21 @@ struct TopicCounters {
   bool operator==(const TopicCounters&) const = default;
 };
 
+/// A topic's recent traffic, as sums that decay. It is updated by scrapes, so that requests do no work for it.
+struct TopicActivity {
+  std::uint64_t counted_bytes = 0;
+  std::uint64_t counted_remote_errors = 0;
+  float bytes = 0;  // in and out
+  float remote_errors = 0;
+
+  /// Multiplies the sums by `decay`, and adds what was counted since the previous call.
+  void update(const TopicCounters& counters, float decay) {
+    const std::uint64_t all_bytes = counters.bytes_in + counters.bytes_out;
+    bytes = bytes * decay + static_cast<float>(all_bytes - counted_bytes);
+    remote_errors = remote_errors * decay + static_cast<float>(counters.remote_fetch_errors - counted_remote_errors);
+    counted_bytes = all_bytes;
+    counted_remote_errors = counters.remote_fetch_errors;
+  }
+};
+
 }  // namespace braid::broker

@@ -12,7 +12,7 @@ void EventLoops::run(const std::function<void()>& started) {
   for (std::jthread& thread : threads)
     static_cast<void>(::pthread_setname_np(thread.native_handle(), "braid-loop"));  // only for profiling
   started();
-  loops_.front().run();
+  loops_.front().run(&lane_meter_);
 }
 
 void EventLoops::stop() {

@@ -6,6 +6,9 @@
 #include <vector>
 
 #include "broker/runtime/loop.h"
+#include "broker/runtime/process_figures.h"
+#include "broker/runtime/system_clock.h"
+#include "broker/runtime/turn_meter.h"
 
 namespace braid::broker {
 
@@ -17,6 +20,8 @@ class EventLoops {
   std::size_t size() const { return loops_.size(); }
   boost::asio::io_context& operator[](std::size_t index) { return loops_[index].context(); }
   boost::asio::io_context& first() { return loops_.front().context(); }
+  /// Only on the first loop.
+  TurnMeter::Statistics lane_turns() const { return lane_meter_.statistics(); }
 
   /// Starts a thread for each other loop, calls `started`, and runs the first loop. Returns when all have stopped.
   void run(const std::function<void()>& started);
@@ -24,6 +29,8 @@ class EventLoops {
   void stop();
 
  private:
+  const SystemClock clock_;
+  TurnMeter lane_meter_{clock_, thread_ran};
   std::vector<Loop> loops_;
 };
 

@@ -13,8 +13,8 @@ class Loop {
   Loop() : context_(kOneThread), keep_running_(context_.get_executor()) {}
 
   boost::asio::io_context& context() { return context_; }
-  /// On the loop's thread, until stop().
-  void run() { Mailbox::run_loop(context_); }
+  /// On the loop's thread, until stop(). `meter` may be null.
+  void run(TurnMeter* meter = nullptr) { Mailbox::run_loop(context_, meter); }
   /// From any thread; what is queued is not run any more.
   void stop() { context_.stop(); }
 

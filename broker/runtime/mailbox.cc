@@ -4,6 +4,7 @@
 
 #include "broker/runtime/client_account.h"
 #include "broker/runtime/spawn.h"
+#include "broker/runtime/turn_meter.h"
 
 namespace braid::broker {
 namespace {
@@ -21,10 +22,15 @@ MailSender& mail_sender() {
 
 }  // namespace
 
-void Mailbox::run_loop(boost::asio::io_context& loop) {
+void Mailbox::run_loop(boost::asio::io_context& loop, TurnMeter* meter) {
   MailSender& sender = mail_sender();
   sender.loop = &loop;
-  loop.run();
+  if (meter == nullptr) {
+    loop.run();
+  } else {
+    meter->start();
+    while (loop.run_one() > 0) meter->turn_ended();
+  }
   sender = {};
 }
 

@@ -8,6 +8,8 @@
 
 namespace braid::broker {
 
+class TurnMeter;
+
 /// Jobs for an event loop from other threads. Waking a thread costs more than a small request does, so a loop that
 /// posts several jobs in one turn wakes their target once, at the end of that turn. Jobs run in the order of posting,
 /// but in no order with handlers that are posted to the loop directly. Any thread.
@@ -18,7 +20,8 @@ class Mailbox final : public boost::asio::io_context::service {
   /// The loop owns its mailbox. Jobs that have not run are destroyed with it.
   static Mailbox& of(boost::asio::io_context& loop) { return boost::asio::use_service<Mailbox>(loop); }
   /// Runs `loop` on the calling thread. Threads that do not use this wake the target with every job.
-  static void run_loop(boost::asio::io_context& loop);
+  /// `meter` may be null.
+  static void run_loop(boost::asio::io_context& loop, TurnMeter* meter = nullptr);
 
   explicit Mailbox(boost::asio::io_context& loop) : service(loop) {}
 

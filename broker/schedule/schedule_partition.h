@@ -38,7 +38,6 @@ class SchedulePartition final : public Follower, public std::enable_shared_from_
   /// Makes the scheduler look at the clock again.
   void wake() { trigger_.fire(); }
 
-  const std::string& topic_name() const { return topic_name_; }
   /// Empty unless this broker is the leader.
   std::optional<ScheduleStatus> status(protocol::WallTime now) const;
   /// Has the scheduler answer the query for all that is committed now. If this returns false, because this broker is

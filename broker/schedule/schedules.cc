@@ -136,12 +136,6 @@ boost::asio::awaitable<bool> Schedules::answer(protocol::Uuid topic, std::shared
   co_return co_await replica->answer(std::move(query));
 }
 
-void Schedules::for_each_status(const std::function<void(const std::string&, const ScheduleStatus&)>& visit) const {
-  const protocol::WallTime now = registry_.lane().clock().wall_now();
-  for (const auto& [key, replica] : partitions_)
-    if (const std::optional<ScheduleStatus> led = replica->status(now)) visit(replica->topic_name(), *led);
-}
-
 // -- steps of the wall clock
 
 std::int64_t Schedules::wall_clock_offset_ms() const {

@@ -52,7 +52,6 @@ class Schedules final : private LeadershipListener {
 
   /// Empty unless it is a schedule partition that this broker leads.
   std::optional<ScheduleStatus> status(const protocol::Uuid& topic, std::int32_t partition) const;
-  void for_each_status(const std::function<void(const std::string& topic, const ScheduleStatus&)>& visit) const;
   /// As SchedulePartition::answer(), for the partition that the query's counts name.
   boost::asio::awaitable<bool> answer(protocol::Uuid topic, std::shared_ptr<WaitingQuery> query);
   /// Whether this broker has led a schedule partition since it started.

@@ -11,7 +11,7 @@ import unittest
 
 from harness.broker import PATIENCE_SECONDS, SANITIZED, Broker, eventually, start_in_vain
 from harness.group_calls import GroupClient
-from harness.http_pages import ON, get, http_port, scrape
+from harness.http_pages import ON, Page, get, http_port, scrape
 from harness.records_on_the_wire import create_topic, delete_topic, fetch, fetch_request, produce, record_batch
 from harness.share_calls import set_start_offsets
 from harness.transaction_calls import Session
@@ -129,19 +129,20 @@ class Metrics(unittest.TestCase):
             self.assertGreater(after.value("braid_commitlog_dead_bytes", **layout), MANY_BYTES)
             self.assertLess(after.value("braid_commitlog_dead_bytes", **layout), after.value("braid_commitlog_size_bytes", **layout))
 
-    def test_a_page_of_many_partitions_takes_little_more_memory_than_its_text(self):
-        count = 500 if SANITIZED else 5000
-        with Broker(ON) as broker:
-            create_topic(broker.port, "wide", partitions=count)
-            scrape(broker)
-            before = broker.resident_bytes()
-            status, text = get(broker, "/metrics?detail=partition")
-            self.assertEqual(status, 200)
-            self.assertEqual(text.count("kafka_topic_partition_oldest_offset{"), count)
-            grown = broker.resident_bytes() - before
-            print(f"\na page of {count} partitions: {len(text) / 1e6:.1f} MB, {grown / 1e6:.1f} MB more in memory", flush=True)
-            if not SANITIZED:
-                self.assertLess(grown, 4 * len(text) + (8 << 20))
+    def test_a_summary_has_the_totals_and_the_series_of_busy_topics(self):
+        with Broker(ON) as broker, GroupClient(broker.port) as client:
+            for name in ("busy", "quiet"):
+                create_topic(broker.port, name, partitions=1)
+            produce(client, "busy", 0, records=5)
+            client.find_coordinator("billing")
+            client.commit("billing", "busy", {0: 1})
+            client.commit("billing", "quiet", {0: 0})
+            summary = scrape(broker, "/metrics?detail=summary")
+            self.assertEqual(summary.value("kafka_server_brokertopicmetrics_messagesin_total", topic="busy"), 5)
+            self.assertEqual(summary.value("kafka_consumergroup_lag_sum", consumergroup="billing", topic="busy"), 4)
+            self.assertEqual(summary.value("kafka_controller_kafkacontroller_globaltopiccount"), 3)
+            self.assertGreater(summary.value("braid_lane_longest_turn_seconds"), 0)
+            self.assertFalse([name for name, pairs in summary.samples if ("topic", "quiet") in pairs])
 
     def test_docs_list_exactly_what_is_served(self):
         with Broker(ON) as broker, GroupClient(broker.port) as client:
@@ -161,6 +162,48 @@ class Metrics(unittest.TestCase):
         table = text.split("<!-- metrics: begin -->\n")[1].split("<!-- metrics: end -->")[0].strip().splitlines()[2:]
         self.maxDiff = None
         self.assertEqual(table, expected, "copy the lines that are served into docs/reference/metrics.md")
+
+
+class BrokerWithLittleMemory(Broker):
+    """It allows 8 MiB for pages of metrics."""
+
+    def command(self):
+        return ["prlimit", f"--data={256 << 20}", *super().command()]
+
+
+@unittest.skipIf(SANITIZED, "sanitizers need more memory than the limit")
+class LargePages(unittest.TestCase):
+    """A topic with a long name makes a page of many times the socket buffers from few partitions."""
+
+    PARTITIONS = 3000
+    TARGET = "/metrics?detail=partition"
+
+    def setUp(self):
+        self.broker = self.enterContext(BrokerWithLittleMemory(ON))
+        create_topic(self.broker.port, "w" * 240, partitions=self.PARTITIONS)
+
+    def stalled_scraper(self):
+        connection = self.enterContext(contextlib.closing(http.client.HTTPConnection("127.0.0.1", http_port(self.broker), timeout=PATIENCE_SECONDS)))
+        connection.request("GET", self.TARGET)
+        response = connection.getresponse()
+        self.assertEqual(response.status, 200)
+        return response
+
+    def test_concurrent_pages_together_take_less_memory_than_the_text_of_one(self):
+        scrape(self.broker)
+        before = self.broker.peak_resident_bytes()
+        texts = [response.read() for response in [self.stalled_scraper(), self.stalled_scraper()]]
+        self.assertEqual([text.count(b"kafka_topic_partition_oldest_offset{") for text in texts], [self.PARTITIONS] * 2)
+        self.assertLess(self.broker.peak_resident_bytes() - before, len(texts[0]))
+
+    def test_a_prompt_scraper_is_served_beside_stalled_ones_whose_memory_is_bounded(self):
+        stalled = [self.stalled_scraper() for _ in range(7)]  # each counts as 1.2 MiB
+        page = scrape(self.broker, "/public_metrics")
+        self.assertLess(page.value("braid_memory_used_bytes", of="metrics"), page.value("braid_memory_limit_bytes", of="metrics"))
+        self.assertGreater(page.value("braid_memory_used_bytes", of="metrics"), 1 << 20)
+        with self.assertRaises(http.client.IncompleteRead):
+            for response in stalled:
+                response.read()
 
 
 class Health(unittest.TestCase):
@@ -234,6 +277,18 @@ class Server(unittest.TestCase):
                 self.assertEqual(answer.status, 200)
                 self.assertEqual(answer.getheader("Content-Length"), "3")
                 self.assertEqual(answer.read(), b"" if method == "HEAD" else b"ok\n")
+
+    def test_a_streamed_page_is_chunked_or_ends_with_its_connection(self):
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", http_port(self.broker), timeout=PATIENCE_SECONDS)) as connection:
+            for method in ("GET", "HEAD", "GET"):
+                connection.request(method, "/metrics")
+                response = connection.getresponse()
+                self.assertEqual((response.getheader("Transfer-Encoding"), response.will_close), ("chunked", False))
+                self.assertEqual(b"process_open_fds" in response.read(), method == "GET")
+        with socket.create_connection(("127.0.0.1", http_port(self.broker)), timeout=PATIENCE_SECONDS) as old:
+            old.sendall(b"GET /metrics HTTP/1.0\r\nConnection: keep-alive\r\n\r\n")
+            body = b"".join(iter(lambda: old.recv(65536), b"")).partition(b"\r\n\r\n")[2]
+            self.assertGreater(Page(body.decode()).value("process_open_fds"), 5)
 
     def test_a_monitor_replaces_the_longest_idle_connection_without_waiting_for_its_timeout(self):
         request = b"GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n"

@@ -74,18 +74,20 @@ struct GroupTotals {
 
 json::value lag_json(std::optional<std::int64_t> lag) { return lag ? json::value(*lag) : json::value(); }
 
-/// Adds one topic to `totals`, and its partitions to `page` if there is one.
-void add_topic_lag(const HighWatermarks& watermarks, const std::string& name, const TopicImage& topic,
-                   const DurableGroups::Partitions& offsets, OffsetRows* page, GroupTotals& totals) {
-  for (std::int32_t index = 0; index < topic.partition_count; ++index) {
-    const CommittedOffset* const committed = find_commit(offsets, index);
-    const std::optional<std::int64_t> lag = committed_lag(watermarks, topic, index, committed);
-    totals.lag.add(lag);
+/// Adds some partitions of a topic to `totals`, and to `page` if there is one, from `begin` on. Returns their number.
+std::int32_t add_topic_lag(const TopicLag& topic, const std::string& name, std::int32_t begin, OffsetRows* page,
+                           GroupTotals& totals) {
+  constexpr std::int32_t kPartitionsAtOnceMax = 1000;
+  const std::int32_t count = std::min(topic.partition_count() - begin, kPartitionsAtOnceMax);
+  if (begin == 0 && topic.has_offsets()) ++totals.topics;
+  for (std::int32_t index = begin; index < begin + count; ++index) {
+    const CommittedOffset* const committed = topic.committed(index);
+    const std::optional<std::int64_t> lag = topic.add_to(totals.lag, index);
     if (committed == nullptr) {
       ++totals.partitions_uncommitted;
       continue;
     }
-    const std::optional<std::int64_t> end = watermarks.find(topic, index);
+    const std::optional<std::int64_t> end = topic.end(index);
     if (!end) ++totals.partitions_unavailable;
     if (end && page != nullptr && page->selects_next())
       page->items.push_back(json::object{{"topic", name},
@@ -94,6 +96,7 @@ void add_topic_lag(const HighWatermarks& watermarks, const std::string& name, co
                                          {"high_watermark", *end},
                                          {"lag", lag_json(lag)}});
   }
+  return count;
 }
 
 json::object group_json(const std::string& name, const ListedGroup& group, const GroupTotals& totals) {
@@ -142,14 +145,17 @@ boost::asio::awaitable<json::object> summarize_group(const ReportSources& source
     co_return co_await summarize_share_group(sources, *share, scope);
   GroupTotals totals;
   const auto image = sources.node.metadata.image();
-  const SubscribedTopics topics = consumed_topics_of(machine, name);
-  for (const std::string& topic : topics) {
-    const TopicImage* const stored = image->find_stored(topic);
-    if (stored == nullptr || !scope.covers(sources, topic)) continue;
-    const DurableGroups::Partitions& offsets = committed_offsets_of(machine, name, topic);
-    if (!offsets.empty()) ++totals.topics;
-    add_topic_lag(watermarks, topic, *stored, offsets, scope.offsets, totals);
-    if (pacer.due(static_cast<std::size_t>(stored->partition_count))) co_await pacer.yield();
+  ConsumedTopics topics(machine, name);
+  while (const std::optional<std::string> topic = topics.next()) {
+    if (pacer.due()) co_await pacer.yield();
+    const TopicImage* const stored = image->find_stored(*topic);
+    if (stored == nullptr || !scope.covers(sources, *topic)) continue;
+    for (std::int32_t begin = 0; begin < stored->partition_count;) {
+      const std::int32_t count =
+          add_topic_lag(TopicLag(watermarks, machine, name, *topic, *stored), *topic, begin, scope.offsets, totals);
+      begin += count;
+      if (pacer.due(static_cast<std::size_t>(count))) co_await pacer.yield();
+    }
   }
   co_return group_json(name, machine.groups().summarize(name), totals);
 }
@@ -335,7 +341,7 @@ boost::asio::awaitable<void> add_group_summary(const ReportSources& sources, con
 boost::asio::awaitable<json::object> report_group_summaries(const ReportSources& sources,
                                                             const GroupReportQuery& query) {
   HighWatermarks watermarks(sources.node);
-  co_await watermarks.load();
+  co_await watermarks.load_for_groups(query.groups);
   const SummaryScope scope{.topic = query.topic};
   Pacer pacer;
   json::array items;
@@ -350,7 +356,7 @@ boost::asio::awaitable<json::object> report_group_summaries(const ReportSources&
 
 boost::asio::awaitable<json::object> report_group_offsets(const ReportSources& sources, const GroupReportQuery& query) {
   HighWatermarks watermarks(sources.node);
-  co_await watermarks.load();
+  co_await watermarks.load_for_groups(query.groups);
   json::object report;
   report["loading"] = groups_are_loading(sources);
   const auto logs = sources.node.groups.logs();

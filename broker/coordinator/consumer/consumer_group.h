@@ -58,6 +58,8 @@ class ConsumerGroup {
   const Assignor& assignor() const;
   /// By name or by regular expression, whether or not they exist.
   SubscribedTopics subscribed_topics() const;
+  /// The number of members that name each topic. Topics of regular expressions are in stored().
+  const auto& topic_subscribers() const { return topic_subscribers_; }
   bool subscribes_to(std::string_view topic) const;
   /// The target is out of date, and the assignment interval has passed.
   bool target_is_due(protocol::WallTime now) const { return stored_.target_is_due(now, timing_.assignment_interval); }

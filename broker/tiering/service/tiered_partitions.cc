@@ -373,9 +373,12 @@ boost::asio::awaitable<void> TieredPartitions::begin_task(Task task, const Point
   return run_update_task(context_, tiered, std::move(plan), std::move(folder));
 }
 
-void TieredPartitions::add_to(TieringStatus& status) const {
+std::optional<protocol::Uuid> TieredPartitions::add_to(TieringStatus& status,
+                                                       std::optional<protocol::Uuid> after) const {
   const std::int64_t now_ms = context_.now_ms();
-  for (const auto& entry : topics_) {
+  Pacer pacer;
+  for (auto next = after ? topics_.upper_bound(*after) : topics_.begin(); next != topics_.end(); ++next) {
+    const auto& entry = *next;
     TieringStatus::Topic* sum = nullptr;
     for (const Pointer& tiered : entry.second.partitions) {
       if (tiered == nullptr || tiered->partition->settings().tiering == nullptr) continue;
@@ -396,7 +399,9 @@ void TieredPartitions::add_to(TieringStatus& status) const {
       sum->lag_ms = std::max(sum->lag_ms, waited_ms);
       sum->overdue_ms = std::max(sum->overdue_ms, waited_ms - longest_upload_wait_ms(settings));
     }
+    if (pacer.due(1 + entry.second.partitions.size())) return entry.first;
   }
+  return std::nullopt;
 }
 
 }  // namespace braid::broker

@@ -5,6 +5,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -26,7 +27,9 @@ class TieredPartitions final : private LeadershipListener {
 
   void start();
   void metadata_changed(const MetadataChange& change);
-  void add_to(TieringStatus& status) const;
+  /// Adds the topics that follow `after`, as many as fit into one turn of the lane. Returns the last one unless it is
+  /// done.
+  std::optional<protocol::Uuid> add_to(TieringStatus& status, std::optional<protocol::Uuid> after) const;
 
  private:
   using Pointer = std::shared_ptr<TieredPartition>;

@@ -5,6 +5,7 @@
 
 #include "broker/config/value.h"
 #include "broker/logging/log.h"
+#include "broker/runtime/spawn.h"
 #include "broker/tiering/service/catalog_saver.h"
 #include "broker/tiering/service/format_raiser.h"
 #include "broker/tiering/service/generation_purger.h"
@@ -101,6 +102,20 @@ boost::asio::awaitable<protocol::Result<void>> Tiering::commit_starts(std::vecto
 }
 
 TieringStatus Tiering::status() const {
+  TieringStatus status = status_without_topics();
+  std::optional<protocol::Uuid> after;
+  while ((after = service_->partitions->add_to(status, after))) continue;
+  return status;
+}
+
+boost::asio::awaitable<TieringStatus> Tiering::load_status() const {
+  TieringStatus status = status_without_topics();
+  std::optional<protocol::Uuid> after;
+  while ((after = service_->partitions->add_to(status, after))) co_await yield_to_own_loop();
+  co_return status;
+}
+
+TieringStatus Tiering::status_without_topics() const {
   const TieringContext& context = service_->context;
   const auto image = context.metadata.image();
   TieringStatus status{.is_used = context.store != nullptr || image->tiered.size() > 0,
@@ -110,7 +125,6 @@ TieringStatus Tiering::status() const {
                        .ended_generations = image->tiering->ended.size()};
   if (status.is_used && context.store == nullptr)
     status.problems.push_back({"identity", "not_configured", kNoObjectStoreMessage});
-  service_->partitions->add_to(status);
   return status;
 }
 

@@ -50,9 +50,14 @@ class Tiering {
   boost::asio::awaitable<protocol::Result<void>> commit_starts(std::vector<LogStartChange> changes);
 
   TieringStatus status() const;
+  /// The same, but the lane's other work runs between topics.
+  boost::asio::awaitable<TieringStatus> load_status() const;
 
  private:
   class Service;
+
+  TieringStatus status_without_topics() const;
+
   const std::unique_ptr<Service> service_;
 };
 

@@ -1,5 +1,6 @@
 # Prometheus alert rules for Braid, scraped as the job "braid". Several clusters must differ in the label "namespace".
 # The Helm chart replaces the selectors of the job and of the StatefulSets by their text.
+# /metrics?detail=summary has every series that fires one of these rules. It may lack those that fire a lower threshold.
 groups:
   - name: braid
     rules:
