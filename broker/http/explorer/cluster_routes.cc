@@ -117,15 +117,6 @@ bool PartitionHealth::* health_filter(UrlQuery& query) {
   return nullptr;
 }
 
-/// Internal topics come last, because their 50 partitions each would fill the first pages.
-std::vector<const TopicImage*> topics_in_listed_order(const MetadataImage& image) {
-  std::vector<const TopicImage*> topics;
-  topics.reserve(image.by_name.size());
-  for (const auto& topic : image.by_name) topics.push_back(topic.get());
-  std::ranges::stable_partition(topics, [](const TopicImage* topic) { return !is_internal_topic(topic->name); });
-  return topics;
-}
-
 }  // namespace
 
 boost::asio::awaitable<HttpReply> get_brokers(const ExplorerSources& sources, UrlQuery query) {
@@ -137,6 +128,7 @@ boost::asio::awaitable<HttpReply> get_brokers(const ExplorerSources& sources, Ur
   HealthCounts counts;
   Pacer pacer;
   for (const auto& topic : cluster.image().by_name) {
+    if (pacer.due()) co_await pacer.yield();
     if (topic->settings->view || !sources.may_describe(topic_resource(topic->name))) continue;
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {
       if (pacer.due()) co_await pacer.yield();
@@ -158,15 +150,18 @@ boost::asio::awaitable<HttpReply> get_replicas(const ExplorerSources& sources, U
 
   const ClusterView cluster(sources.node);
   Pacer pacer;
-  const std::vector<const TopicImage*> topics = topics_in_listed_order(cluster.image());
-  for (const TopicImage* const topic : topics) {
-    if (topic->settings->view || (name && topic->name != *name)) continue;
-    if (!sources.may_describe(topic_resource(topic->name))) continue;
-    for (std::int32_t index = 0; index < topic->partition_count; ++index) {
+  // Internal topics come last, because their 50 partitions each would fill the first pages.
+  for (const bool lists_internal : {false, true}) {
+    for (const auto& topic : topics_named(cluster.image(), name)) {
       if (pacer.due()) co_await pacer.yield();
-      if (broker && !has_broker(cluster.state(*topic, index).replicas, static_cast<BrokerId>(*broker))) continue;
-      if (condition != nullptr && !(partition_health(cluster.image(), *topic, index).*condition)) continue;
-      if (page.selects_next()) page.add(assignment_json(sources.node, cluster, *topic, index));
+      if (is_internal_topic(topic->name) != lists_internal || topic->settings->view) continue;
+      if (!sources.may_describe(topic_resource(topic->name))) continue;
+      for (std::int32_t index = 0; index < topic->partition_count; ++index) {
+        if (pacer.due()) co_await pacer.yield();
+        if (broker && !has_broker(cluster.state(*topic, index).replicas, static_cast<BrokerId>(*broker))) continue;
+        if (condition != nullptr && !(partition_health(cluster.image(), *topic, index).*condition)) continue;
+        if (page.selects_next()) page.add(assignment_json(sources.node, cluster, *topic, index));
+      }
     }
   }
   co_return page.finish();

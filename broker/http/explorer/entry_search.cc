@@ -17,9 +17,20 @@ namespace {
 /// queues cannot tell, because of a read error or the limit on lookups, the caller goes on reading the log.
 class QueueCursors {
  public:
-  QueueCursors(HostedStore& hosted, const TopicChoice& choice) : hosted_(hosted), store_(*commit_log_of(hosted)) {
-    for (const auto& [id, partition] : store_.state().partitions())
-      if (!partition.slices.empty() && choice.includes(partition.identity->name)) cursors_.push_back({.partition = id});
+  explicit QueueCursors(HostedStore& hosted) : hosted_(hosted), store_(*commit_log_of(hosted)) {}
+
+  boost::asio::awaitable<void> add_partitions(const TopicChoice& choice) {
+    const auto& partitions = store_.state().partitions();
+    Pacer pacer;
+    for (auto next = partitions.begin(); next != partitions.end();) {
+      const storage::PartitionId id = next->first;
+      if (!next->second.slices.empty() && choice.includes(next->second.identity->name))
+        cursors_.push_back({.partition = id});
+      ++next;
+      if (!pacer.due()) continue;
+      co_await pacer.yield();
+      next = partitions.upper_bound(id);
+    }
   }
 
   /// Whether the log has no batch of the chosen topics at all.
@@ -145,7 +156,7 @@ boost::asio::awaitable<protocol::Result<storage::LogBrowser::Entries>> search_en
       break;
     }
     if (!found.next) break;
-    if (!queues && older->headers.empty() && others > 0) queues.emplace(hosted, choice);
+    if (!queues && older->headers.empty() && others > 0) co_await queues.emplace(hosted).add_partitions(choice);
     if (queues) {
       if (queues->is_empty()) co_return Browser::Entries{};
       const std::optional<storage::LogPosition> last = co_await queues->last_below(*found.next);

@@ -1,8 +1,10 @@
 #include <algorithm>
 #include <functional>
+#include <iterator>
 #include <map>
 #include <optional>
 #include <ranges>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -24,42 +26,52 @@ namespace {
 
 using storage::LogBrowser;
 using storage::LogPosition;
-using BytesByTopic = std::map<std::string, std::int64_t>;
+
+/// The bytes of all topics in one log file, and the topics that have the most.
+class FileShares {
+ public:
+  void add(const std::string& topic, std::int64_t size_bytes) {
+    total_bytes_ += size_bytes;
+    largest_.emplace(-size_bytes, topic);
+    if (largest_.size() > kTopicsPerFileMax) largest_.erase(std::prev(largest_.end()));
+  }
+  std::int64_t total_bytes() const { return total_bytes_; }
+  json::array largest_json() const {
+    json::array topics;
+    for (const auto& [negated_bytes, topic] : largest_)
+      topics.emplace_back(json::object{{"topic", topic}, {"size_bytes", -negated_bytes}});
+    return topics;
+  }
+
+ private:
+  std::int64_t total_bytes_ = 0;
+  std::set<std::pair<std::int64_t, std::string>> largest_;
+};
 
 /// What the topics have in one log file.
 struct LogFileUse {
-  BytesByTopic retained;  // all batches of a partition, until the last of them is deleted or relocated
-  BytesByTopic served;    // the entries that are still read from this file, as in storage::SpaceReport
+  FileShares retained;  // all batches of a partition, until the last of them is deleted or relocated
+  FileShares served;    // the entries that are still read from this file, as in storage::SpaceReport
 };
 using LogFileUses = std::map<LogPosition, LogFileUse, std::greater<>>;
 
+/// What one topic has in the listed files.
+struct TopicFileUses {
+  std::string name;
+  std::map<LogPosition, std::int64_t> retained;
+  std::map<LogPosition, std::int64_t> served;
+};
+
 HttpReply no_commit_log() { return error_response(HttpStatus::kNotFound, "the log per partition has no CommitLog"); }
-
-std::int64_t total_bytes_of(const BytesByTopic& bytes) {
-  std::int64_t total = 0;
-  for (const auto& [topic, size_bytes] : bytes) total += size_bytes;
-  return total;
-}
-
-json::array largest_topics_json(const BytesByTopic& bytes) {
-  std::vector<const BytesByTopic::value_type*> by_size;
-  for (const auto& topic : bytes) by_size.push_back(&topic);
-  std::ranges::stable_sort(by_size, std::greater{}, &BytesByTopic::value_type::second);
-  by_size.resize(std::min(by_size.size(), kTopicsPerFileMax));
-  json::array topics;
-  for (const auto* topic : by_size)
-    topics.emplace_back(json::object{{"topic", topic->first}, {"size_bytes", topic->second}});
-  return topics;
-}
 
 json::object file_json(const storage::CommitLogStore& store, LogPosition file, const LogFileUse& use) {
   return {{"file", storage::log_file_path(file)},
           {"position", file.value},
           {"end_position", std::clamp(store.progress().written.value, file.value, file.value + store.file_bytes())},
-          {"served_bytes", total_bytes_of(use.served)},
-          {"served_topics", largest_topics_json(use.served)},
-          {"live_bytes", total_bytes_of(use.retained)},
-          {"topics", largest_topics_json(use.retained)}};
+          {"served_bytes", use.served.total_bytes()},
+          {"served_topics", use.served.largest_json()},
+          {"live_bytes", use.retained.total_bytes()},
+          {"topics", use.retained.largest_json()}};
 }
 
 /// With entry headers. The cleaner measures a cut in the background, and never that of the relocation catalog. Until
@@ -72,20 +84,44 @@ std::int64_t served_bytes_of(const storage::ShardPartition& partition, storage::
   return span.bytes + span.framing_bytes;
 }
 
-/// Adds the partition to those of its files that are listed. Returns the number of items that it has visited.
-std::size_t add_file_uses(const HostedStore& store, const storage::ShardPartition& partition, LogFileUses& files) {
-  const std::string& topic = partition.identity->name;
+/// Adds what the partition has in the listed files to its topic. Returns the number of items that it has visited.
+std::size_t add_file_uses(const HostedStore& store, const storage::ShardPartition& partition, const LogFileUses& files,
+                          TopicFileUses& topic) {
+  topic.name = partition.identity->name;
   storage::ListedFiles listed(std::in_place);
-  for (auto& [file, use] : std::views::reverse(files)) {
+  for (const auto& [file, use] : std::views::reverse(files)) {
     listed->push_back(file);
     if (const auto slice = partition.slices.in(file); slice && slice->last >= partition.start.decided())
-      use.retained[topic] += slice->bytes;
+      topic.retained[file] += slice->bytes;
   }
   const std::vector<storage::Span> spans = relocation_table_of(store).spans(partition.id, listed);
   for (const storage::Span& span : spans)
-    if (const auto file = span.log_file ? files.find(*span.log_file) : files.end(); file != files.end())
-      file->second.served[topic] += served_bytes_of(partition, span, file->first);
+    if (span.log_file && files.contains(*span.log_file))
+      topic.served[*span.log_file] += served_bytes_of(partition, span, *span.log_file);
   return 1 + files.size() + spans.size();
+}
+
+/// It takes one topic at a time, because a sum for each pair of a topic and a file would not fit into memory.
+boost::asio::awaitable<void> measure_file_uses(const HostedStore& store, const storage::ShardState& state,
+                                               LogFileUses& files) {
+  std::set<std::pair<storage::TopicId, storage::PartitionId>> by_topic;
+  Pacer pacer;
+  for (auto next = state.partitions().begin(); next != state.partitions().end();) {
+    const storage::PartitionId id = next->first;
+    by_topic.emplace(next->second.identity->topic, id);
+    if (pacer.due()) co_await pacer.yield();
+    next = state.partitions().upper_bound(id);
+  }
+  while (!by_topic.empty()) {
+    const storage::TopicId id = by_topic.begin()->first;
+    TopicFileUses topic;
+    for (; !by_topic.empty() && by_topic.begin()->first == id; by_topic.erase(by_topic.begin())) {
+      const storage::ShardPartition* const partition = state.partition(by_topic.begin()->second);
+      if (pacer.due(partition != nullptr ? add_file_uses(store, *partition, files, topic) : 1)) co_await pacer.yield();
+    }
+    for (const auto& [file, bytes] : topic.retained) files.at(file).retained.add(topic.name, bytes);
+    for (const auto& [file, bytes] : topic.served) files.at(file).served.add(topic.name, bytes);
+  }
 }
 
 /// Whether the batch that ends at `end` is served from a relocated segment.
@@ -150,16 +186,8 @@ boost::asio::awaitable<HttpReply> get_log_files(const ExplorerSources& sources, 
   LogFileUses files;
   for (auto file = state.files().rbegin(); file != state.files().rend(); ++file)
     if (page.selects_next()) files.try_emplace(*file);
-  Pacer pacer;
-  for (auto next = state.partitions().begin(); next != state.partitions().end();) {
-    const storage::PartitionId id = next->first;
-    if (pacer.due(add_file_uses(*hosted, next->second, files))) co_await pacer.yield();
-    next = state.partitions().upper_bound(id);
-  }
-  for (const auto& [file, use] : files) {
-    page.add(file_json(*store, file, use));
-    if (pacer.due(use.retained.size() + use.served.size())) co_await pacer.yield();
-  }
+  co_await measure_file_uses(*hosted, state, files);
+  for (const auto& [file, use] : files) page.add(file_json(*store, file, use));
   co_return page.finish();
 }
 

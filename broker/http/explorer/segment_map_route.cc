@@ -136,6 +136,7 @@ boost::asio::awaitable<HttpReply> get_segment_batches(const ExplorerSources& sou
   Pacer pacer;
   std::size_t listed_segments = 0;
   for (const auto& topic : image->by_name) {
+    if (pacer.due()) co_await pacer.yield();
     if (!choice.includes(topic->name) || !sources.may_describe(topic_resource(topic->name))) continue;
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {
       if (pacer.due(1 + std::exchange(listed_segments, 0))) co_await pacer.yield();

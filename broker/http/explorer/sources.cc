@@ -1,5 +1,6 @@
 #include "broker/http/explorer/sources.h"
 
+#include <iterator>
 #include <set>
 
 #include "broker/partition/data_directory.h"
@@ -32,6 +33,13 @@ json::object coordinators_json(const ExplorerSources& sources, std::string_view 
     if (leader >= 0 && leader != image->node_id) others.insert(leader);
   }
   return {{"other_coordinators", json::array(others.begin(), others.end())}, {"coordinator_offline", offline}};
+}
+
+std::ranges::subrange<decltype(MetadataImage::by_name)::Iterator> topics_named(const MetadataImage& image,
+                                                                               const std::optional<std::string>& name) {
+  if (!name) return {image.by_name.begin(), image.by_name.end()};
+  const auto first = image.by_name.from(*name);
+  return {first, image.find(*name) != nullptr ? std::next(first) : first};
 }
 
 std::size_t directory_number(const ExplorerSources& sources, const Partition& partition) {

@@ -4,6 +4,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <ranges>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -52,6 +53,9 @@ struct ExplorerSources {
 /// Starts the response of a list that covers only this broker's coordinators, with the brokers that lead the other
 /// partitions of their internal topic.
 json::object coordinators_json(const ExplorerSources& sources, std::string_view internal_topic);
+/// The topic with this name, or without a name all topics in sorted order. They borrow from the image.
+std::ranges::subrange<decltype(MetadataImage::by_name)::Iterator> topics_named(const MetadataImage& image,
+                                                                               const std::optional<std::string>& name);
 /// The place of the partition's directory in log.dirs.
 std::size_t directory_number(const ExplorerSources& sources, const Partition& partition);
 const storage::RelocationTable& relocation_table_of(const HostedStore& store);

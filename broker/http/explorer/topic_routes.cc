@@ -1,6 +1,7 @@
 #include <algorithm>
-#include <functional>
+#include <iterator>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -92,15 +93,35 @@ json::object topic_json(const TopicTotals& totals) {
           {"schedule_target", own_setting(totals, "schedule.target")}};
 }
 
-HttpReply topics_response(std::span<const TopicTotals> topics, ListPage& page) {
+/// What the order by size needs of every topic. The rest is computed only for the topics of the page.
+struct TopicSize {
   std::int64_t size_bytes = 0;
-  std::int64_t partitions = 0;
-  for (const TopicTotals& totals : topics) {
-    partitions += totals.topic->partition_count;
-    size_bytes += totals.size_bytes;
-    if (page.selects_next()) page.add(topic_json(totals));
+  std::size_t place = 0;  // in the order of names
+  const TopicImage* topic = nullptr;
+
+  bool operator<(const TopicSize& other) const {
+    return size_bytes != other.size_bytes ? size_bytes > other.size_bytes : place < other.place;
   }
-  return page.finish({{"size_bytes", size_bytes}, {"partitions", partitions}});
+};
+
+boost::asio::awaitable<TopicTotals> load_topic_totals(const ExplorerSources& sources, const TopicImage& topic,
+                                                      Pacer& pacer) {
+  TopicTotals totals{.topic = &topic};
+  for (std::int32_t index = 0; index < topic.partition_count; ++index) {
+    if (pacer.due()) co_await pacer.yield();
+    const Partition* const partition = sources.find(topic, index);
+    if (partition == nullptr) continue;
+    ++totals.local_partitions;
+    totals.counters = partition->topic().counters;
+    totals.offsets += std::max<std::int64_t>(0, partition->high_watermark().value - partition->log_start().value);
+    if (!topic.settings->view) totals.size_bytes += partition->view().size_bytes;
+  }
+  co_return totals;
+}
+
+json::object listed_topic_json(const ExplorerSources& sources, TopicTotals totals) {
+  totals.shows_configs = sources.permissions.allows(AclOperation::kDescribeConfigs, topic_resource(totals.topic->name));
+  return topic_json(totals);
 }
 
 json::object config_json(const ConfigLine& line) {
@@ -171,28 +192,34 @@ boost::asio::awaitable<HttpReply> get_topics(const ExplorerSources& sources, Url
   if (const auto rejection = choice.validate(sources, query)) co_return *rejection;
 
   const auto image = sources.node.metadata.image();
-  std::vector<TopicTotals> topics;
+  std::set<TopicSize> largest;  // up to the end of the page
+  std::size_t count = 0;
+  std::int64_t size_bytes = 0;
+  std::int64_t partitions = 0;
   Pacer pacer;
   for (const auto& topic : image->by_name) {
+    if (pacer.due()) co_await pacer.yield();
     if (!choice.includes(topic->name) || topic->name.find(filter) == std::string::npos) continue;
     if (!sources.may_describe(topic_resource(topic->name))) continue;
-    TopicTotals totals{
-        .topic = topic.get(),
-        .shows_configs = sources.permissions.allows(AclOperation::kDescribeConfigs, topic_resource(topic->name))};
-    for (std::int32_t index = 0; index < topic->partition_count; ++index) {
-      if (pacer.due()) co_await pacer.yield();
-      const Partition* const partition = sources.find(*topic, index);
-      if (partition == nullptr) continue;
-      const storage::PartitionView view = partition->view();
-      ++totals.local_partitions;
-      totals.counters = partition->topic().counters;
-      totals.offsets += std::max<std::int64_t>(0, partition->high_watermark().value - partition->log_start().value);
-      if (!topic->settings->view) totals.size_bytes += view.size_bytes;
+    const TopicTotals totals = co_await load_topic_totals(sources, *topic, pacer);
+    size_bytes += totals.size_bytes;
+    partitions += topic->partition_count;
+    if (order == "size") {
+      largest.insert({totals.size_bytes, count++, topic.get()});
+      if (std::ssize(largest) > page.end()) largest.erase(std::prev(largest.end()));
+    } else if (page.selects_next()) {
+      page.add(listed_topic_json(sources, totals));
     }
-    topics.push_back(totals);
   }
-  if (order == "size") std::ranges::stable_sort(topics, std::greater{}, &TopicTotals::size_bytes);
-  co_return topics_response(topics, page);
+  for (std::size_t place = 0; place < count; ++place) {
+    if (pacer.due()) co_await pacer.yield();
+    const auto next = largest.empty() ? decltype(largest)::node_type() : largest.extract(largest.begin());
+    if (!page.selects_next()) continue;
+    TopicTotals totals = co_await load_topic_totals(sources, *next.value().topic, pacer);
+    totals.size_bytes = next.value().size_bytes;  // the one that it was sorted by
+    page.add(listed_topic_json(sources, totals));
+  }
+  co_return page.finish({{"size_bytes", size_bytes}, {"partitions", partitions}});
 }
 
 boost::asio::awaitable<HttpReply> get_configs(const ExplorerSources& sources, UrlQuery query) {
@@ -217,8 +244,9 @@ boost::asio::awaitable<HttpReply> get_partitions(const ExplorerSources& sources,
 
   const auto image = sources.node.metadata.image();
   Pacer pacer;
-  for (const auto& topic : image->by_name) {
-    if ((name && topic->name != *name) || !sources.may_describe(topic_resource(topic->name))) continue;
+  for (const auto& topic : topics_named(*image, name)) {
+    if (pacer.due()) co_await pacer.yield();
+    if (!sources.may_describe(topic_resource(topic->name))) continue;
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {
       if (pacer.due()) co_await pacer.yield();
       const Partition* const partition = sources.find(*topic, index);

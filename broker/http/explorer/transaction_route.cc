@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <string>
 #include <utility>
@@ -42,19 +43,27 @@ boost::asio::awaitable<HttpReply> get_transactions(const ExplorerSources& source
   const auto logs = sources.node.transactions.runtime().logs();
   json::object body = coordinators_json(sources, kTransactionStateTopic);
   body["loading"] = !std::ranges::all_of(logs, &TransactionLog::is_loaded);
-  std::map<std::pair<bool, std::string>, const TransactionLog*> sorted;  // active transactions first
+  std::map<std::pair<bool, std::string>, const TransactionLog*> sorted;  // active ones first, up to the page's end
+  std::int64_t total = 0;
   Pacer pacer;
   for (const auto& each : logs) {
     if (!each->is_loaded()) continue;
-    for (const auto& [id, entry] : each->entries())
-      if (id.find(filter) != std::string::npos && sources.may_describe(transactional_id_resource(id)))
-        sorted.emplace(std::pair(!entry.metadata.is_active(), id), each.get());
-    if (pacer.due(each->entries().size())) co_await pacer.yield();
+    for (auto next = each->entries().begin(); next != each->entries().end();) {
+      const std::string id = next->first;
+      if (id.find(filter) != std::string::npos && sources.may_describe(transactional_id_resource(id)) &&
+          sorted.emplace(std::pair(!next->second.metadata.is_active(), id), each.get()).second)
+        ++total;
+      if (std::ssize(sorted) > page.end()) sorted.erase(std::prev(sorted.end()));
+      if (pacer.due()) co_await pacer.yield();
+      next = each->entries().upper_bound(id);
+    }
   }
-  for (const auto& [key, owner] : sorted) {
-    if (!page.selects_next()) continue;
-    if (const TransactionMetadata* const metadata = owner->find(key.second))
-      page.add(transaction_json(sources, key.second, *metadata));
+  for (std::int64_t place = 0; place < total; ++place) {
+    if (pacer.due()) co_await pacer.yield();
+    const auto next = sorted.empty() ? decltype(sorted)::node_type() : sorted.extract(sorted.begin());
+    if (!page.selects_next() || next.empty()) continue;
+    if (const TransactionMetadata* const metadata = next.mapped()->find(next.key().second))
+      page.add(transaction_json(sources, next.key().second, *metadata));
   }
   co_return page.finish(std::move(body));
 }
