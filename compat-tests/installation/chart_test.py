@@ -94,6 +94,7 @@ EFFECTS = [
     ({"etcd.affinity": AFFINITY}, f"{ETCD_POD} affinity", AFFINITY),
     ({"monitoring.serviceMonitor": True, "monitoring.labels": {"release": "stack"}}, "ServiceMonitor/braid metadata labels release", "stack"),
     ({"monitoring.serviceMonitor": True, "monitoring.alerts": True}, "PrometheusRule/braid spec groups braid rules 0 alert", "BraidNotScraped"),
+    ({"monitoring.serviceMonitor": True, "monitoring.summary": True}, "ServiceMonitor/braid spec endpoints 0 params", {"detail": ["summary"]}),
     ({"monitoring.dashboard": True}, "ConfigMap/braid-dashboard metadata labels grafana_dashboard", "1"),
 ]
 # Values, and a part of the message that refuses them.

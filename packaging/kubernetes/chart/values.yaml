@@ -112,6 +112,7 @@ etcd:
 
 monitoring:
   serviceMonitor: false  # needs the Prometheus Operator
+  summary: false  # the ServiceMonitor scrapes /metrics?detail=summary, for thousands of topics
   alerts: false  # a PrometheusRule; it needs serviceMonitor
   labels: {}  # the labels by which your Prometheus selects those two objects
   dashboard: false  # a ConfigMap with the label grafana_dashboard, for Grafana's sidecar

@@ -15,6 +15,9 @@ spec:
     matchLabels: {app.kubernetes.io/name: {{ $name }}, app.kubernetes.io/component: brokers}
   endpoints:
     - port: http
+      {{- if .Values.monitoring.summary }}
+      params: {detail: [summary]}
+      {{- end }}
       relabelings:
         - {action: replace, sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance}  # unlike its address, a pod's name outlasts a restart
 {{- end }}
