@@ -101,7 +101,67 @@ class SharedIndex {
     if (--size_ == 0) root_ = nullptr;
   }
 
+  /// Calls visit(before, after) for each key whose value is not the same object in `earlier`, in ascending order. One
+  /// of the pointers is null if the key was added or erased. Shared nodes are skipped, so the cost follows the changes.
+  template <class Visit>
+  void for_each_change(const SharedIndex& earlier, const Visit& visit) const {
+    Frontier before(earlier.root_.get());
+    Frontier after(root_.get());
+    while (!before.items.empty() || !after.items.empty()) {
+      const bool has_both = !before.items.empty() && !after.items.empty();
+      if (has_both && before.items.back() == after.items.back()) {
+        before.items.pop_back();
+        after.items.pop_back();
+        continue;
+      }
+      const bool takes_before = has_both ? !Order::less(after.key(), before.key()) : after.items.empty();
+      const bool takes_after = has_both ? !Order::less(before.key(), after.key()) : before.items.empty();
+      const std::size_t height_before = takes_before ? before.height() : 0;
+      const std::size_t height_after = takes_after ? after.height() : 0;
+      if (height_before > 0 || height_after > 0) {
+        (height_before >= height_after ? before : after).expand();
+      } else {
+        visit(takes_before ? before.take() : nullptr, takes_after ? after.take() : nullptr);
+      }
+    }
+  }
+
  private:
+  /// The subtrees and values that for_each_change() has yet to compare. The next one is at the back.
+  struct Frontier {
+    struct Item {
+      const TreeNode* node = nullptr;  // null for a value
+      const Value* first = nullptr;
+      bool operator==(const Item&) const = default;
+    };
+
+    explicit Frontier(const TreeNode* root) {
+      if (root != nullptr) items.push_back({root, root->first});
+    }
+    Key key() const { return Order::key(*items.back().first); }
+    std::size_t height() const {
+      std::size_t levels = 0;
+      for (const TreeNode* node = items.back().node; node != nullptr; ++levels)
+        node = node->is_leaf() ? nullptr : node->children.front().get();
+      return levels;
+    }
+    void expand() {
+      const TreeNode& node = *items.back().node;
+      items.pop_back();
+      for (auto each = node.values.rbegin(); each != node.values.rend(); ++each)
+        items.push_back({nullptr, each->get()});
+      for (auto each = node.children.rbegin(); each != node.children.rend(); ++each)
+        items.push_back({each->get(), (*each)->first});
+    }
+    const Value* take() {
+      const Value* const value = items.back().first;
+      items.pop_back();
+      return value;
+    }
+
+    std::vector<Item> items;
+  };
+
   /// The last child that does not begin after `key`, or else the first child.
   static std::size_t child_for(const TreeNode& node, Key key) {
     const auto after = std::upper_bound(

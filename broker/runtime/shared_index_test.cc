@@ -5,6 +5,8 @@
 #include <map>
 #include <random>
 #include <string>
+#include <utility>
+#include <vector>
 
 namespace braid::broker::shared_index_test {
 namespace {
@@ -66,6 +68,49 @@ TEST(SharedIndex, IsAMapOfWhichCopiesStayAsTheyWere) {
     for (int name = 0; name < names; ++name) index.erase(name);
     expect_same(index, {}, names);
   }
+}
+
+TEST(SharedIndex, ListsTheChangesSinceACopy) {
+  for (const int names : {3, 200, 2'000}) {
+    std::mt19937 random(7);
+    Index index;
+    for (int round = 0; round < 20; ++round) {
+      const Index copy = index;
+      for (int i = 0; i < (round % 4 == 0 ? names : 3); ++i) {
+        const int name = static_cast<int>(random() % static_cast<unsigned>(names));
+        index.erase(name);
+        if (random() % 3 != 0) index.put(std::make_shared<Named>(Named{name, i}));
+      }
+      std::vector<std::pair<const Named*, const Named*>> expected;
+      for (int name = 0; name < names; ++name)
+        if (copy.find(name) != index.find(name)) expected.emplace_back(copy.find(name).get(), index.find(name).get());
+      std::vector<std::pair<const Named*, const Named*>> listed;
+      index.for_each_change(copy, [&](const Named* before, const Named* after) { listed.emplace_back(before, after); });
+      ASSERT_EQ(listed, expected) << names << " names, round " << round;
+    }
+  }
+}
+
+struct CountingOrder {
+  using Key = int;
+  static Key key(int number) { return number; }
+  static bool less(Key a, Key b) {
+    ++comparisons;
+    return a < b;
+  }
+  static inline int comparisons = 0;
+};
+
+TEST(SharedIndex, FindsAChangeWithoutComparingTheSharedValues) {
+  SharedIndex<int, CountingOrder> index;
+  for (int number = 0; number < 10'000; ++number) index.put(std::make_shared<int>(number));
+  const auto copy = index;
+  index.erase(5'000);
+  CountingOrder::comparisons = 0;
+  int changes = 0;
+  index.for_each_change(copy, [&](const int* /*before*/, const int* /*after*/) { ++changes; });
+  EXPECT_EQ(changes, 1);
+  EXPECT_LT(CountingOrder::comparisons, 100);
 }
 
 struct ByNumber {
