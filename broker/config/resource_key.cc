@@ -83,4 +83,10 @@ std::optional<std::string> value_in_force(const ResourceKey& key, const OwnConfi
   return std::string(*key.key.default_value);
 }
 
+bool have_same_topic_defaults(const Config& one, const Config& other) {
+  return &one == &other || std::ranges::all_of(topic_keys(), [&](const ResourceKey& key) {
+    return value_in_force(key, {}, one) == value_in_force(key, {}, other);
+  });
+}
+
 }  // namespace braid::broker

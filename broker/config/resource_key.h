@@ -53,4 +53,7 @@ std::optional<BrokerSynonym> next_synonym(std::string_view& synonyms);
 /// null.
 std::optional<std::string> value_in_force(const ResourceKey& key, const OwnConfigs& own, const Config& broker);
 
+/// Whether every topic inherits the same values from both configurations.
+bool have_same_topic_defaults(const Config& one, const Config& other);
+
 }  // namespace braid::broker

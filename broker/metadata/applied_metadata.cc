@@ -5,6 +5,7 @@
 #include "broker/metadata/local_replicas.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/stored_partitions.h"
+#include "broker/runtime/spawn.h"
 #include "protocol/base/check.h"
 #include "protocol/messages/meta_acl.h"
 #include "protocol/messages/meta_delegation_token.h"
@@ -20,7 +21,7 @@ namespace asio = boost::asio;
 using protocol::Result;
 
 void replay_decision(MetadataState& state, const MetadataDecision& decision) {
-  protocol::check(state.replay_all(decision).has_value(), "a record that was just made can be replayed");
+  protocol::check(state.replay_change(decision).has_value(), "a record that was just made can be replayed");
 }
 
 std::vector<TopicChange> topic_changes(const MetadataImage& before, const MetadataImage& after,
@@ -129,6 +130,14 @@ Result<storage::LogPosition> AppliedMetadata::append(const MetadataDecision& dec
   return end;
 }
 
+asio::awaitable<void> AppliedMetadata::update_outdated_topics() {
+  while (state_.has_outdated_topics()) {
+    co_await yield_to(lane_.loop());
+    state_.update_outdated_topics();
+    publish(MetadataExtent::kUpdate);
+  }
+}
+
 MetadataDecision AppliedMetadata::decide_on(MetadataState& tentative, const DecideMetadata& decide) {
   tentative_ = &tentative;
   MetadataDecision decision = decide();
@@ -141,7 +150,8 @@ asio::awaitable<Result<void>> AppliedMetadata::copy(std::vector<MetadataRecord> 
                                                     ClusterMembership member) {
   protocol::check(!copying_, "metadata is copied by one coroutine at a time");
   MetadataState next = extent == MetadataExtent::kSnapshot ? empty_ : state_;
-  if (const auto replayed = next.replay_all(records); replayed.has_error()) co_return replayed.error();
+  const auto replayed = extent == MetadataExtent::kSnapshot ? next.replay_all(records) : next.replay_change(records);
+  if (replayed.has_error()) co_return replayed.error();
   const auto framed = frame_metadata(std::move(records), extent, member);
   copying_ = true;
   const auto written = co_await partition_.write(framed);
@@ -151,6 +161,7 @@ asio::awaitable<Result<void>> AppliedMetadata::copy(std::vector<MetadataRecord> 
   membership_ = member;
   if (partition_.needs_compaction()) compact();
   publish(extent);
+  co_await update_outdated_topics();
   co_return protocol::ok();
 }
 

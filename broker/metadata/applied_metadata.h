@@ -78,6 +78,10 @@ class AppliedMetadata {
   /// On a single broker: appends a decision as one batch and applies it. Fails like HostedStore::reserve().
   protocol::Result<storage::LogPosition> append(const MetadataDecision& decision);
 
+  /// Passes a changed default on to the topics that append() left outdated, and lets the lane's other work run in
+  /// between. The listeners see each step as a change.
+  boost::asio::awaitable<void> update_outdated_topics();
+
   /// In a cluster: runs `decide` with `tentative` as the state, and replays its records into `tentative`.
   MetadataDecision decide_on(MetadataState& tentative, const DecideMetadata& decide);
   /// In a cluster: fsyncs committed records together with `member`, and only then applies them, so the directory never

@@ -19,6 +19,19 @@ bool is_name_character(char c) {
 
 }  // namespace
 
+TopicsByBase::Key TopicsByBase::key(const TopicImage& topic) {
+  const TopicSettings& settings = *topic.settings;
+  if (settings.view) return {settings.view->source, topic.name};
+  return {settings.schedule ? settings.schedule->target : std::string_view(), topic.name};
+}
+
+std::vector<MetadataImage::TopicPointer> MetadataImage::dependents_of(std::string_view name) const {
+  std::vector<TopicPointer> found;
+  for (auto next = by_base.from({name, {}}); next != by_base.end() && TopicsByBase::key(**next).first == name; ++next)
+    found.push_back(*next);
+  return found;
+}
+
 const OwnConfigs* MetadataImage::own_configs(ConfigResource type, std::string_view name) const {
   if (type == ConfigResource::kTopic) {
     const TopicImage* const topic = find(name);

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "broker/cluster/model/partition_table.h"
 #include "broker/config/resource_key.h"
@@ -55,6 +56,13 @@ struct TopicsByMetricName {
   static Key key(const TopicImage& topic) { return topic.name; }
   static bool less(Key a, Key b);
 };
+/// Views by their source and schedule topics by their target, and then by their own name.
+struct TopicsByBase {
+  using Key = std::pair<std::string_view, std::string_view>;
+  static bool has_base(const TopicImage& topic) { return topic.settings->view || topic.settings->schedule; }
+  static Key key(const TopicImage& topic);
+  static bool less(const Key& a, const Key& b) { return a < b; }
+};
 struct ResourcesByName {
   using Key = std::pair<ConfigResource, std::string_view>;
   static Key key(const ResourceImage& resource) { return {resource.type, resource.name}; }
@@ -71,6 +79,7 @@ struct MetadataImage {
   SharedIndex<TopicImage, TopicsByMetricName> by_metric_name;
   SharedIndex<TopicImage, TopicsByName> views;
   SharedIndex<TopicImage, TopicsByName> schedules;
+  SharedIndex<TopicImage, TopicsByBase> by_base;
   SharedIndex<TopicImage, TopicsByName> tiered;
   std::shared_ptr<const TieringImage> tiering;  // never null in an image from MetadataState
   std::size_t partition_count = 0;
@@ -94,6 +103,8 @@ struct MetadataImage {
     const TopicImage* const topic = find(name);
     return topic == nullptr ? nullptr : &stored_topic(*topic);
   }
+  /// The views of the named topic and the schedule topics that deliver to it, sorted by name.
+  std::vector<TopicPointer> dependents_of(std::string_view name) const;
   /// What a resource says itself; null for a topic that is not there.
   const OwnConfigs* own_configs(ConfigResource type, std::string_view name) const;
 

@@ -10,6 +10,9 @@ namespace braid::broker {
 /// partition takes less; the rest is for checkpoints and Metadata responses, which grow with the partition count.
 inline constexpr std::int64_t kMemoryBytesPerPartition = 4096;
 
+/// After a default has changed, this many topics get new settings in one turn of the lane. That takes less than 10 ms.
+inline constexpr std::size_t kTopicsUpdatedPerTurnMax = 512;
+
 /// How often creating or removing a replica is retried while the disk is full.
 inline constexpr std::chrono::seconds kReplicaRetryInterval{1};
 

@@ -46,6 +46,7 @@ asio::awaitable<protocol::Result<void>> LocalBackend::commit(DecideMetadata deci
   const WriteRetryLimits limits{.deadline = lane_.clock().now() + kLocalCommitTimeout};
   const protocol::Result<void> appended = co_await write_when_possible(lane_, append, limits);
   if (appended.has_error()) co_return as_commit_result(appended);
+  co_await applied_.update_outdated_topics();
 
   // A retry of a failed commit finds nothing to change, and must not succeed before that change is durable.
   storage::LogPosition position = end.value_or(unconfirmed_end_);

@@ -6,6 +6,7 @@
 #include "broker/logging/warn_once.h"
 #include "broker/metadata/cluster_records.h"
 #include "broker/metadata/config_rules.h"
+#include "broker/metadata/limits.h"
 #include "broker/metadata/mirror_records.h"
 #include "broker/metadata/security_image.h"
 #include "broker/metadata/tiering_records.h"
@@ -131,6 +132,14 @@ Result<void> MetadataState::replay_all(std::span<const MetadataRecord> records) 
   return protocol::ok();
 }
 
+Result<void> MetadataState::replay_change(std::span<const MetadataRecord> records) {
+  for (const MetadataRecord& record : records) TRY_DO(replay(record));
+  if (!broker_altered_) return protocol::ok();
+  update_broker_config();
+  update_outdated_topics();
+  return protocol::ok();
+}
+
 MetadataImage& MetadataState::changed_image() {
   if (image_.use_count() > 1) image_ = std::make_shared<MetadataImage>(*image_);
   return *image_;
@@ -145,6 +154,7 @@ void MetadataState::put(TopicImage topic) {
     if (remote && (!topic.settings->remote || topic.settings->remote->generation != remote->generation))
       end_generation(*before);
     if (before->settings->tiering && !topic.settings->tiering) image.tiered.erase(topic.name);
+    if (TopicsByBase::has_base(*before)) image.by_base.erase(TopicsByBase::key(*before));
   }
   image.partition_count += static_cast<std::size_t>(topic.partition_count);
   const auto shared = std::make_shared<const TopicImage>(std::move(topic));
@@ -154,6 +164,7 @@ void MetadataState::put(TopicImage topic) {
   if (shared->settings->view) image.views.put(shared);
   if (shared->settings->schedule) image.schedules.put(shared);
   if (shared->settings->tiering) image.tiered.put(shared);
+  if (TopicsByBase::has_base(*shared)) image.by_base.put(shared);
 }
 
 void MetadataState::end_generation(const TopicImage& topic) {
@@ -201,6 +212,7 @@ Result<void> MetadataState::replay_removal(Reader& in, Arena& arena) {
   if (topic->settings->view) image.views.erase(topic->name);
   if (topic->settings->schedule) image.schedules.erase(topic->name);
   if (topic->settings->tiering) image.tiered.erase(topic->name);
+  if (TopicsByBase::has_base(*topic)) image.by_base.erase(TopicsByBase::key(*topic));
   image.by_metric_name.erase(topic->name);
   if (topic->settings->remote) end_generation(*topic);
   return protocol::ok();
@@ -246,19 +258,33 @@ std::shared_ptr<const Config> MetadataState::broker_config() const {
   return altered(altered(started_with_, "", all_brokers), name, this_broker);
 }
 
-/// What brokers say has changed, and with it what holds for topics that do not say otherwise.
 void MetadataState::settle() {
-  if (!broker_altered_) return;
+  if (broker_altered_) update_broker_config();
+  while (has_outdated_topics()) update_outdated_topics();
+}
+
+void MetadataState::update_broker_config() {
   MetadataImage& image = changed_image();
-  image.broker = broker_config();
+  const auto before = std::exchange(image.broker, broker_config());
   broker_altered_ = false;
+  if (have_same_topic_defaults(*before, *image.broker)) return;
   plain_settings_ = derive_topic_settings({}, *image.broker);
-  const auto topics = image.by_name;
-  for (const auto& topic : topics) {
-    TopicImage changed = *topic;
-    changed.settings = with_state_of(*topic->settings, settings_of(changed.configs));
-    put(std::move(changed));
+  first_outdated_.emplace();
+}
+
+void MetadataState::update_outdated_topics() {
+  if (!first_outdated_) return;
+  std::map<OwnConfigs, std::shared_ptr<const TopicSettings>> derived;  // many topics have the same configuration
+  const auto topics = image_->by_name;
+  auto next = topics.from(*first_outdated_);
+  for (std::size_t count = 0; next != topics.end() && count < kTopicsUpdatedPerTurnMax; ++next, ++count) {
+    TopicImage topic = **next;
+    auto& settings = derived[topic.configs];
+    if (settings == nullptr) settings = settings_of(topic.configs);
+    topic.settings = with_state_of(*topic.settings, settings);
+    put(std::move(topic));
   }
+  first_outdated_ = next == topics.end() ? std::nullopt : std::optional((*next)->name);
 }
 
 std::vector<MetadataRecord> MetadataState::all_records() const {

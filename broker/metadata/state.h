@@ -32,6 +32,12 @@ class MetadataState {
   protocol::Result<void> replay(protocol::ByteView record);
   /// Replays the records and settles.
   protocol::Result<void> replay_all(std::span<const MetadataRecord> records);
+  /// Like replay_all(), but a changed default reaches at most kTopicsUpdatedPerTurnMax topics. The others are outdated:
+  /// they keep all of their previous settings until update_outdated_topics() reaches them.
+  protocol::Result<void> replay_change(std::span<const MetadataRecord> records);
+  bool has_outdated_topics() const { return first_outdated_.has_value(); }
+  /// Derives the settings of the next kTopicsUpdatedPerTurnMax outdated topics, if there are any.
+  void update_outdated_topics();
   /// The topics that were created, changed or deleted since the last call.
   std::set<protocol::Uuid> take_changed_topics() { return std::exchange(changed_topics_, {}); }
 
@@ -48,6 +54,7 @@ class MetadataState {
  private:
   MetadataImage& changed_image();
   void put(TopicImage topic);
+  void update_broker_config();
   std::shared_ptr<const TopicSettings> settings_of(const OwnConfigs& own) const;
   protocol::Result<void> replay_topic(protocol::Reader& in, protocol::Arena& arena);
   protocol::Result<void> replay_removal(protocol::Reader& in, protocol::Arena& arena);
@@ -58,6 +65,7 @@ class MetadataState {
   std::shared_ptr<const Config> started_with_;
   std::shared_ptr<const TopicSettings> plain_settings_;  // of topics that say nothing themselves
   bool broker_altered_ = false;                          // since settle()
+  std::optional<std::string> first_outdated_;            // topics are updated in the order of their names
   std::set<protocol::Uuid> changed_topics_;
   std::string cluster_id_;
   std::int64_t next_producer_id_ = 0;

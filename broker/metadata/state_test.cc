@@ -49,6 +49,35 @@ TEST_F(MetadataStateTest, ChangesOnlyWhatARecordSays) {
   EXPECT_EQ(state_.image()->partition_count, 5U);
 }
 
+TEST_F(MetadataStateTest, ABrokerSettingChangesTopicsOnlyIfTheyInheritIt) {
+  replay(records_of_topic(kOrders, "orders", 3, {{"max.message.bytes", "100"}}));
+  state_.take_changed_topics();
+  replay({record_of_config(ConfigResource::kBroker, "", "max.connections", "50")});
+  state_.settle();
+  EXPECT_EQ(state_.image()->broker->integer("max.connections"), 50);
+  EXPECT_TRUE(state_.take_changed_topics().empty());
+
+  replay({record_of_config(ConfigResource::kBroker, "", "flush.mode", "async")});
+  state_.settle();
+  EXPECT_EQ(find("orders")->settings->durability, storage::Durability::kWritten);
+  EXPECT_EQ(find("orders")->settings->rules.batch_bytes_max, 100U);
+}
+
+TEST_F(MetadataStateTest, FindsTheViewsAndScheduleTopicsOfATopic) {
+  const auto dependents = [&](std::string_view base) {
+    std::string names;
+    for (const auto& topic : state_.image()->dependents_of(base)) names.append(topic->name).append(" ");
+    return names;
+  };
+  replay(records_of_topic(kOrders, "paid", 1, {{"view.source", "orders"}, {"view.tags", "paid"}}));
+  replay(records_of_topic(kPayments, "later", 1, {{"schedule.target", "orders"}}));
+  EXPECT_EQ(dependents("orders"), "later paid ");
+  EXPECT_EQ(dependents("order"), "");
+  replay({record_of_config(ConfigResource::kTopic, "later", "schedule.target", "other"), record_of_removal(kOrders)});
+  EXPECT_EQ(dependents("orders"), "");
+  EXPECT_EQ(dependents("other"), "later ");
+}
+
 TEST_F(MetadataStateTest, ForgetsARemovedTopicForGood) {
   replay(records_of_topic(kOrders, "orders", 3, {{"max.message.bytes", "100"}}));
   replay({record_of_removal(kOrders), record_of_removal(kOrders),

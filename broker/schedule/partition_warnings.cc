@@ -20,8 +20,8 @@ std::vector<PartitionMismatch> find_partition_mismatches(const MetadataImage& im
     compare(topic, image.find(own->target));
     return found;
   }
-  for (const auto& schedule : image.schedules)
-    if (schedule->settings->schedule->target == topic.name) compare(*schedule, &topic);
+  for (const auto& dependent : image.dependents_of(topic.name))
+    if (dependent->settings->schedule) compare(*dependent, &topic);
   return found;
 }
 

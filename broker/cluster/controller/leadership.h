@@ -16,6 +16,8 @@ struct ReplicationPolicy {
   std::int32_t min_isr = 1;
   bool fsync = true;
   bool unclean_election = false;
+
+  bool operator==(const ReplicationPolicy&) const = default;
 };
 
 enum class ElectionKind : std::uint8_t {

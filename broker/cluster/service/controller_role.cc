@@ -7,6 +7,7 @@
 #include "broker/cluster/service/limits.h"
 #include "broker/metadata/cluster_records.h"
 #include "broker/metadata/cordoning.h"
+#include "broker/metadata/partition_changes.h"
 
 namespace braid::broker {
 namespace {
@@ -27,12 +28,12 @@ MetadataDecision take_office_and_fence(const MetadataImage& image, const BrokerI
   return records;
 }
 
-bool concerns_controller(const TopicChange& topic) {
+/// Reconciling visits every partition, so only a change that can affect its decisions causes it.
+bool concerns_controller(const MetadataChange& change, const TopicChange& topic) {
   if (topic.after == nullptr) return false;
   if (is_internal_topic(topic.after->name)) return true;
-  if (topic.before == nullptr || topic.before->settings == topic.after->settings) return false;
-  // Each committed upload replaces the settings of a tiered topic.
-  return topic.after->settings->remote == nullptr || topic.before->configs != topic.after->configs;
+  return topic.before != nullptr &&
+         replication_policy(change.before, *topic.before) != replication_policy(change.after, *topic.after);
 }
 
 }  // namespace
@@ -42,8 +43,10 @@ ControllerRole::ControllerRole(MetadataLog& metadata, EtcdBackend& backend, cons
     : metadata_(metadata), backend_(backend), leases_(leases), clock_(clock), balance_at_(next_balance_time()) {}
 
 void ControllerRole::metadata_changed(const MetadataChange& change) {
-  if (change.before.cluster != change.after.cluster || change.before.broker != change.after.broker ||
-      std::ranges::any_of(change.topics, concerns_controller) ||
+  if (change.before.cluster != change.after.cluster ||
+      !have_same_topic_defaults(*change.before.broker, *change.after.broker) ||
+      std::ranges::any_of(change.topics,
+                          [&](const TopicChange& topic) { return concerns_controller(change, topic); }) ||
       cordoned_brokers(change.before) != cordoned_brokers(change.after))
     needs_reconciling_ = true;
   if (change.before.cluster->controller != change.after.cluster->controller) balance_at_ = next_balance_time();

@@ -1,8 +1,11 @@
 #include <gtest/gtest.h>
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "broker/metadata/limits.h"
+#include "broker/runtime/spawn.h"
 #include "broker/testing/test_metadata.h"
 #include "storage/testing/memory_store.h"
 
@@ -54,6 +57,26 @@ TEST_P(MetadataBackendContract, ListenersRunAfterReplicasAreCreatedAndRemoved) {
   ASSERT_FALSE(broker->catch_up());
   ASSERT_FALSE(broker->commit([] { return MetadataDecision{record_of_removal(TestMetadata::topic_id(1))}; }));
   EXPECT_EQ(stored, (std::vector{true, false}));
+}
+
+TEST_P(MetadataBackendContract, AChangedDefaultReachesAllTopicsInSeveralTurnsBeforeItsCommitReturns) {
+  constexpr int kTopicCount = kTopicsUpdatedPerTurnMax + 10;
+  MetadataDecision topics;
+  for (int number = 1; number <= kTopicCount; ++number)
+    topics.push_back(records_of_topic(TestMetadata::topic_id(number), std::to_string(number), 1, {}).front());
+  ASSERT_FALSE(broker->commit([&] { return topics; }));
+  std::vector<std::size_t> events;  // the number of topics in a change, or 0 for other work on the lane
+  broker->metadata.listen([&](const MetadataChange& change) {
+    if (events.empty()) post_to(broker->lane.loop(), [&] { events.push_back(0); });
+    events.push_back(change.topics.size());
+  });
+  ASSERT_FALSE(broker->commit(
+      [] { return MetadataDecision{record_of_config(ConfigResource::kBroker, "", "message.max.bytes", "2000")}; }));
+  EXPECT_EQ(events, (std::vector<std::size_t>{kTopicsUpdatedPerTurnMax, 0, 10}));
+  const auto image = broker->metadata.image();
+  EXPECT_EQ(std::ranges::count_if(image->by_id,
+                                  [](const auto& topic) { return topic->settings->rules.batch_bytes_max == 2000; }),
+            kTopicCount);
 }
 
 TEST_P(MetadataBackendContract, ADecisionMayBeLargerThanAnEtcdRequest) {

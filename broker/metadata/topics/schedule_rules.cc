@@ -71,9 +71,8 @@ std::optional<TopicMessage> schedule_partitions_error(const MetadataImage& image
 }
 
 std::vector<MetadataImage::TopicPointer> schedules_of(const MetadataImage& image, std::string_view target) {
-  std::vector<MetadataImage::TopicPointer> schedules;
-  for (const auto& topic : image.schedules)
-    if (topic->settings->schedule->target == target) schedules.push_back(topic);
+  std::vector<MetadataImage::TopicPointer> schedules = image.dependents_of(target);
+  std::erase_if(schedules, [](const auto& topic) { return !topic->settings->schedule; });
   return schedules;
 }
 

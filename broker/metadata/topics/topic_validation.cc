@@ -134,8 +134,9 @@ ApiError validate_topic_records(const MetadataState& state, std::span<const Meta
   const auto after = next.image();
   const auto defaults = next.broker_config();
   std::set<protocol::Uuid> ids = next.take_changed_topics();
-  if (defaults != before->broker)
-    for (const auto& topic : after->by_id) ids.insert(ids.end(), topic->id);
+  // Only the rules of tiered topics depend on inherited values.
+  if (!have_same_topic_defaults(*defaults, *before->broker))
+    for (const auto& topic : after->tiered) ids.insert(topic->id);
   for (const protocol::Uuid& id : ids)
     if (ApiError result = validate_replayed_topic(*before, *after, *defaults, id); !result.ok()) return result;
   return {};

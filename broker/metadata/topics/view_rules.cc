@@ -30,9 +30,8 @@ std::optional<TopicMessage> source_error(const MetadataImage& image, const OwnCo
 }  // namespace
 
 std::vector<MetadataImage::TopicPointer> views_of(const MetadataImage& image, std::string_view source) {
-  std::vector<MetadataImage::TopicPointer> views;
-  for (const auto& view : image.views)
-    if (view->settings->view->source == source) views.push_back(view);
+  std::vector<MetadataImage::TopicPointer> views = image.dependents_of(source);
+  std::erase_if(views, [](const auto& topic) { return !topic->settings->view; });
   return views;
 }
 
