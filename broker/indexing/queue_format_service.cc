@@ -4,8 +4,10 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "broker/indexing/queue_usage.h"
@@ -25,8 +27,6 @@ constexpr std::chrono::seconds kQueueFormatTick{1};
 constexpr std::chrono::seconds kQueueProgressInterval{5};
 /// A size check visits every partition, so this much time passes between two checks for each of them.
 constexpr std::chrono::milliseconds kQueueSizeCheckPerPartition{5};
-/// Applying the setting visits every topic. With more topics than this, the next tick does it instead of each change.
-constexpr std::size_t kTopicsConfiguredAtOnceMax = 256;
 
 storage::QueueFormats* queue_formats_of(const HostedStore& store) {
   const DataDirectory* const directory = store.failed() ? nullptr : store.parts().directory;
@@ -40,19 +40,25 @@ std::vector<storage::QueueFormats*> open_queue_formats(const StoreSet& stores) {
   return all;
 }
 
-void warn_of_commit_log_key(const MetadataImage& image, std::string_view key, bool is_set_on_broker,
-                            std::string_view message) {
-  if (is_set_on_broker) return warn_once("config", message);
-  for (const auto& topic : image.by_id)
-    if (topic->configs.contains(key)) return warn_once("config", message, {{"topic", topic->name}});
+constexpr std::string_view kQueueFormatWarning =
+    "consumequeue.format has no effect with the log per partition, which has no ConsumeQueues";
+constexpr std::string_view kRelocationWarning =
+    "commitlog.relocate has no effect with the log per partition, which has no CommitLog";
+
+void warn_of_commit_log_keys(const Config& broker) {
+  if (derive_queue_setting({}, broker) == storage::QueueSetting::kCompact) warn_once("config", kQueueFormatWarning);
+  if (broker.given("commitlog.relocate")) warn_once("config", kRelocationWarning);
 }
 
-void warn_of_partition_layout(const MetadataImage& image) {
-  warn_of_commit_log_key(image, "consumequeue.format",
-                         derive_queue_setting({}, *image.broker) == storage::QueueSetting::kCompact,
-                         "consumequeue.format has no effect with the log per partition, which has no ConsumeQueues");
-  warn_of_commit_log_key(image, "commitlog.relocate", image.broker->given("commitlog.relocate"),
-                         "commitlog.relocate has no effect with the log per partition, which has no CommitLog");
+void warn_of_commit_log_keys(const TopicImage& topic) {
+  if (topic.configs.contains("consumequeue.format")) warn_once("config", kQueueFormatWarning, {{"topic", topic.name}});
+  if (topic.configs.contains("commitlog.relocate")) warn_once("config", kRelocationWarning, {{"topic", topic.name}});
+}
+
+storage::QueueSetting queue_setting_of(const TopicImage& topic, const Config& broker,
+                                       storage::QueueSetting by_default) {
+  const bool has_own = topic.configs.contains("consumequeue.format") || !topic.settings->tag_header.empty();
+  return has_own ? derive_queue_setting(topic.configs, broker) : by_default;
 }
 
 /// With the default settings the result lists no topic, so a new topic is no change for the stores.
@@ -61,8 +67,7 @@ storage::QueueSettings queue_settings_of(const MetadataImage& image) {
   storage::QueueSettings settings;
   if (by_default == storage::QueueSetting::kAuto) settings.others = by_default;
   for (const auto& topic : image.by_id) {
-    const bool has_own = topic->configs.contains("consumequeue.format") || !topic->settings->tag_header.empty();
-    const storage::QueueSetting setting = has_own ? derive_queue_setting(topic->configs, *image.broker) : by_default;
+    const storage::QueueSetting setting = queue_setting_of(*topic, *image.broker, by_default);
     if (setting != settings.others) settings.topics.emplace(topic->id, setting);
   }
   return settings;
@@ -86,9 +91,7 @@ void keep_queue_format(const HostedStore& origin, const HostedStore& target, con
 
 QueueFormatService::QueueFormatService(StoreSet& stores, MetadataLog& metadata)
     : stores_(stores), metadata_(metadata), timer_(stores.lane().loop()) {
-  metadata_.listen([this](const MetadataChange& change) {
-    if (change.after.by_id.size() <= kTopicsConfiguredAtOnceMax) configure();
-  });
+  metadata_.listen([this](const MetadataChange& /*change*/) { configure(); });
   tick();
 }
 
@@ -105,12 +108,38 @@ void QueueFormatService::tick() {
   timer_.on_expiry([this] { tick(); });
 }
 
+bool QueueFormatService::has_partition_layout() const {
+  const DataDirectory* const directory = stores_.metadata_store().parts().directory;
+  return directory != nullptr && directory->layout.partition != nullptr;
+}
+
 void QueueFormatService::configure() {
-  if (image_ == metadata_.image() && configured_stores_ == stores_.all().size()) return;
-  image_ = metadata_.image();
-  configured_stores_ = stores_.all().size();
-  DataDirectory* const directory = stores_.metadata_store().parts().directory;
-  if (directory != nullptr && directory->layout.partition != nullptr) return warn_of_partition_layout(*image_);
+  const auto earlier = std::exchange(image_, metadata_.image());
+  const Config& broker = *image_->broker;
+  const storage::QueueSetting earlier_default = default_setting_;
+  if (earlier == nullptr || earlier->broker != image_->broker) {
+    default_setting_ = derive_queue_setting({}, broker);
+    if (has_partition_layout()) warn_of_commit_log_keys(broker);
+  }
+  const bool has_new_store = std::exchange(configured_stores_, stores_.all().size()) != stores_.all().size();
+  if (earlier == nullptr || has_new_store || default_setting_ != earlier_default) return configure_all();
+
+  const std::vector<storage::QueueFormats*> all_formats = open_queue_formats(stores_);
+  image_->by_id.for_each_change(earlier->by_id, [&](const TopicImage* before, const TopicImage* after) {
+    if (after != nullptr && has_partition_layout()) warn_of_commit_log_keys(*after);
+    const TopicImage& topic = after != nullptr ? *after : *before;
+    const auto setting =
+        after != nullptr ? std::optional(queue_setting_of(topic, broker, default_setting_)) : std::nullopt;
+    for (storage::QueueFormats* const formats : all_formats)
+      formats->configure_topic(topic.id, topic.partition_count, setting);
+  });
+}
+
+void QueueFormatService::configure_all() {
+  if (has_partition_layout()) {
+    for (const auto& topic : image_->by_id) warn_of_commit_log_keys(*topic);
+    return;
+  }
   const storage::QueueSettings settings = queue_settings_of(*image_);
   for (storage::QueueFormats* const formats : open_queue_formats(stores_)) formats->configure(settings);
 }

@@ -10,6 +10,7 @@
 #include "broker/partition/store_set.h"
 #include "broker/runtime/timer.h"
 #include "protocol/base/clock.h"
+#include "storage/consumequeue/format_choice.h"
 #include "storage/types.h"
 
 namespace braid::broker {
@@ -30,7 +31,10 @@ class QueueFormatService {
 
  private:
   void tick();
+  /// Visits the topics that have changed, or all of them after the default or the set of stores has changed.
   void configure();
+  void configure_all();
+  bool has_partition_layout() const;
   void log_progress(protocol::Instant now);
   void log_automatic_conversions();
   boost::asio::awaitable<void> check_sizes();
@@ -40,6 +44,7 @@ class QueueFormatService {
   Timer timer_;
   std::shared_ptr<const MetadataImage> image_;
   std::size_t configured_stores_ = 0;
+  storage::QueueSetting default_setting_ = {};
   bool is_converting_ = false;
   bool lacks_space_ = false;
   std::uint64_t automatic_count_ = 0;

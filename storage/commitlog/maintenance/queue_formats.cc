@@ -33,16 +33,37 @@ void QueueFormats::configure(const QueueSettings& settings) {
     if (identity.name.empty()) continue;
     if (!before && partition.queue.end().value > 0) unchecked_.push_back(id);
     const QueueSetting setting = settings.of(identity.topic);
-    if (before && before->of(identity.topic) == setting) continue;
-    if (is_automatic(setting)) review_.note_change(partition);
-    if (is_automatic(setting) || identity.queue_format.load() == initial_queue_format(setting)) {
-      cancel(id);
-    } else {
-      pending_.insert(id);
-      automatic_.erase(id);
-    }
+    if (!before || before->of(identity.topic) != setting) apply_setting(id, partition, setting);
   }
   has_new_pending_ = true;
+}
+
+void QueueFormats::configure_topic(const TopicId& topic, std::int32_t partition_count,
+                                   std::optional<QueueSetting> setting) {
+  if (!settings_) return;
+  const QueueSetting wanted = setting.value_or(settings_->others);
+  if (wanted == settings_->of(topic)) return;
+  if (wanted == settings_->others) {
+    settings_->topics.erase(topic);
+  } else {
+    settings_->topics[topic] = wanted;
+  }
+  for (std::int32_t index = 0; index < partition_count; ++index) {
+    const std::optional<PartitionId> id = source_.state.find(topic, QueueId{index});
+    const ShardPartition* const partition = id ? source_.state.partition(*id) : nullptr;
+    if (partition != nullptr && !partition->identity->name.empty()) apply_setting(*id, *partition, wanted);
+  }
+  has_new_pending_ = true;
+}
+
+void QueueFormats::apply_setting(PartitionId id, const ShardPartition& partition, QueueSetting setting) {
+  if (is_automatic(setting)) review_.note_change(partition);
+  if (is_automatic(setting) || partition.identity->queue_format.load() == initial_queue_format(setting)) {
+    cancel(id);
+  } else {
+    pending_.insert(id);
+    automatic_.erase(id);
+  }
 }
 
 void QueueFormats::inherit(const QueueFormats& source, const TopicId& topic, QueueId queue) {

@@ -41,6 +41,8 @@ class QueueFormats {
 
   /// Until the first call, no format changes.
   void configure(const QueueSettings& settings);
+  /// Changes the setting of one topic, after a first configure(). A deleted topic has no setting.
+  void configure_topic(const TopicId& topic, std::int32_t partition_count, std::optional<QueueSetting> setting);
   /// Lets the copy of a partition, which was just created in this store, keep the format that auto chose in `source`.
   void inherit(const QueueFormats& source, const TopicId& topic, QueueId queue);
   /// The partitions whose queue does not have its format yet.
@@ -72,6 +74,7 @@ class QueueFormats {
   void close() { is_closing_ = true; }
 
  private:
+  void apply_setting(PartitionId id, const ShardPartition& partition, QueueSetting setting);
   void switch_format(const ShardPartition& partition);
   void cancel(PartitionId partition);
   void retire(PartitionId partition);
