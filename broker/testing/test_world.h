@@ -33,7 +33,7 @@ class TestEnvironment final : public GroupEnvironment {
   /// Creates or enlarges a topic.
   protocol::Uuid set_topic(const std::string& name, std::int32_t partition_count) {
     const auto [entry, is_new] = topics_.try_emplace(name);
-    ++version_;
+    changed_at_[name] = ++version_;
     if (is_new) std::memcpy(entry->second.id.bytes.data(), &version_, sizeof version_);
     entry->second.name = entry->first;
     entry->second.partition_count = partition_count;
@@ -44,14 +44,16 @@ class TestEnvironment final : public GroupEnvironment {
   }
   void delete_topic(const std::string& name) {
     topics_.erase(name);
-    ++version_;
+    changed_at_[name] = ++version_;
   }
 
   std::optional<SubscribableTopic> find_topic(std::string_view name) const override {
+    ++lookup_count;
     const auto found = topics_.find(name);
     return found == topics_.end() ? std::nullopt : std::optional(found->second);
   }
   std::optional<SubscribableTopic> find_topic(const protocol::Uuid& id) const override {
+    ++lookup_count;
     for (const auto& [name, topic] : topics_)
       if (topic.id == id) return topic;
     return std::nullopt;
@@ -63,12 +65,20 @@ class TestEnvironment final : public GroupEnvironment {
     return group_timing;
   }
   std::int64_t version() const override { return version_; }
+  bool topics_may_have_changed(std::int64_t since,
+                               const std::function<bool(std::string_view)>& is_relevant) const override {
+    for (const auto& [name, changed_at] : changed_at_)
+      if (changed_at > since && is_relevant(name)) return true;
+    return since < 0;
+  }
 
   GroupTiming group_timing = {.assignment_interval = {}};
   std::map<std::string, std::int64_t> settings;
+  mutable std::size_t lookup_count = 0;  // of topics
 
  private:
   std::map<std::string, SubscribableTopic, std::less<>> topics_;
+  std::map<std::string, std::int64_t> changed_at_;
   std::int64_t version_ = 0;
 };
 

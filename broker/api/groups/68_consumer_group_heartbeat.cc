@@ -116,7 +116,22 @@ ConsumerHeartbeat heartbeat_of(Request& request) {
   return heartbeat;
 }
 
-boost::asio::awaitable<ResolvedPattern> resolve(Node& node, const std::string& pattern, const ClientFacts& client) {
+/// The only topics that the pattern can select now: those that it did, and those that have changed since. Nothing if
+/// any topic may be selected.
+std::optional<std::vector<std::string>> pattern_candidates(const MetadataEnvironment& environment,
+                                                           const ConsumerGroup* group, const std::string& pattern) {
+  if (group == nullptr) return std::nullopt;
+  const auto known = group->stored().patterns.find(pattern);
+  if (known == group->stored().patterns.end()) return std::nullopt;
+  auto names = environment.only_topics_changed(known->second.version);
+  if (names) names->insert(names->end(), known->second.topics.begin(), known->second.topics.end());
+  return names;
+}
+
+/// The group is used only before the first suspension.
+boost::asio::awaitable<ResolvedPattern> resolve(Node& node, const ConsumerGroup* group, const std::string& pattern,
+                                                const ClientFacts& client) {
+  const auto candidates = pattern_candidates(node.groups.environment(), group, pattern);
   const auto image = node.groups.environment().image();
   const std::int64_t version = node.groups.environment().version();
   // The result is kept for this version, whose ACLs can be newer than the request's.
@@ -127,8 +142,15 @@ boost::asio::awaitable<ResolvedPattern> resolve(Node& node, const std::string& p
   ResolvedPattern resolved;
   const auto match = [&] {
     std::vector<std::string_view> names;
-    for (const auto& topic : image->by_name)
-      if (permissions.allows(AclOperation::kDescribe, topic_resource(topic->name))) names.emplace_back(topic->name);
+    const auto add = [&](const TopicImage* topic) {
+      if (topic != nullptr && permissions.allows(AclOperation::kDescribe, topic_resource(topic->name)))
+        names.emplace_back(topic->name);
+    };
+    if (candidates) {
+      for (const std::string& name : *candidates) add(image->find(name));
+    } else {
+      for (const auto& topic : image->by_name) add(topic.get());
+    }
     resolved = resolve_pattern(pattern, names, version);
   };
   co_await node.workers.finish(node.lane.loop(), match);
@@ -145,11 +167,11 @@ boost::asio::awaitable<ConsumerHeartbeatResult> decide(Node& node, ConsumerHeart
     co_return ConsumerHeartbeatResult{ErrorCode::kCoordinatorNotAvailable};
 
   GroupMachine& machine = access.log->machine();
-  const std::string pattern =
-      stale_pattern(machine.find_consumer_group(heartbeat.group_id), heartbeat, node.groups.environment().version());
+  const ConsumerGroup* const group = machine.find_consumer_group(heartbeat.group_id);
+  const std::string pattern = stale_pattern(group, heartbeat, node.groups.environment().version());
   ResolvedPattern resolved;
   if (!pattern.empty()) {
-    resolved = co_await resolve(node, pattern, client);
+    resolved = co_await resolve(node, group, pattern, client);
     heartbeat.resolved = &resolved;
     failure.error = co_await access.log->available_by(deadline);
     if (failure.error != ErrorCode::kNone) co_return failure;

@@ -51,7 +51,10 @@ bool ConsumerGroup::holds_all_partitions() const {
 bool ConsumerGroup::follow_environment() {
   if (environment_version_ == environment_.version()) return false;
   timing_ = environment_.timing(stored_.id, "consumer");
-  if (metadata_hash() != stored_.metadata_hash) return true;
+  const auto is_subscribed = [this](std::string_view topic) { return subscribes_to(topic); };
+  if (environment_.topics_may_have_changed(environment_version_, is_subscribed) &&
+      metadata_hash() != stored_.metadata_hash)
+    return true;
   environment_version_ = environment_.version();
   return false;
 }

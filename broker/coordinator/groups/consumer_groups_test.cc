@@ -53,6 +53,20 @@ struct Consumer {
   }
 };
 
+TEST(ConsumerGroupTopics, AreNotLookedUpAgainAfterAnotherTopicHasChanged) {
+  GroupWorld world;
+  world.environment().set_topic("t", 1);
+  Consumer consumer{"a"};
+  for (int i = 0; i < 2; ++i) ASSERT_EQ(consumer.beat(world), ErrorCode::kNone);
+  world.environment().set_topic("other", 1);
+  world.environment().lookup_count = 0;
+  consumer.beat(world);
+  EXPECT_EQ(world.environment().lookup_count, 0U);
+  world.environment().set_topic("t", 2);
+  consumer.beat(world);
+  EXPECT_EQ(consumer.owned.size(), 2U);
+}
+
 /// An eager classic consumer of "t".
 TestMember classic_consumer(const std::string& id = "") {
   return {.id = id, .protocols = {{"range", std::string("\0\0\0\0\0\1\0\1t\xff\xff\xff\xff", 13)}}};

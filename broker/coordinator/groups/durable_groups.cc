@@ -93,6 +93,7 @@ Result<DurableGroups::Entry*> DurableGroups::store(const GroupRecordKey& key, By
 DurableGroups::Entry& DurableGroups::store_offset(const OffsetKey& key, CommittedOffset committed) {
   const auto group = place_of(groups_, key.group);
   const auto topic = place_of(group->second.offsets, key.topic);
+  if (topic->second.empty()) groups_by_topic_.emplace(topic->first, group->first);
   const auto [offset, is_new] = topic->second.try_emplace(key.partition);
   if (is_new) ++offset_count_;
   static_cast<CommittedOffset&>(offset->second) = std::move(committed);
@@ -160,7 +161,9 @@ void DurableGroups::forget_offset(DurableGroup& group, const OffsetKey& key) {
   live_.remove(offset->second.record);
   --offset_count_;
   topic->second.erase(offset);
-  if (topic->second.empty()) group.offsets.erase(topic);
+  if (!topic->second.empty()) return;
+  groups_by_topic_.erase({key.topic, key.group});
+  group.offsets.erase(topic);
 }
 
 void DurableGroups::drop_if_empty(Groups::iterator group) {
@@ -186,6 +189,26 @@ const CommittedOffset* DurableGroups::find_offset(std::string_view group, std::s
 bool DurableGroups::has_pending(std::string_view group, std::string_view topic, std::int32_t partition) const {
   const DurableGroup* const found = find(group);
   return found != nullptr && found->has_pending(topic, partition);
+}
+
+std::vector<OffsetKey> DurableGroups::offsets_of_topic(std::string_view topic) const {
+  std::vector<OffsetKey> keys;
+  std::set<std::string_view> in_transaction;
+  for (const auto& [producer_id, group_ids] : groups_by_producer_)
+    in_transaction.insert(group_ids.begin(), group_ids.end());
+  for (const std::string_view group_id : in_transaction) {
+    const DurableGroup* const group = find(group_id);
+    if (group == nullptr) continue;
+    auto next = group->pending.lower_bound({std::string(topic), std::numeric_limits<std::int32_t>::min()});
+    for (; next != group->pending.end() && next->first.topic == topic; ++next)
+      keys.push_back({group_id, topic, next->first.partition});
+  }
+  for (auto next = groups_by_topic_.lower_bound({topic, {}}); next != groups_by_topic_.end() && next->first == topic;
+       ++next) {
+    for (const auto& [partition, committed] : find(next->second)->offsets.find(topic)->second)
+      keys.push_back({next->second, topic, partition});
+  }
+  return keys;
 }
 
 std::vector<GroupRecord> DurableGroups::oldest(std::int64_t bytes_max) const {

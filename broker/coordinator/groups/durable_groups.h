@@ -8,6 +8,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "broker/coordinator/groups/group_kind.h"
@@ -77,6 +78,8 @@ class DurableGroups {
   const DurableGroup* find(std::string_view group) const;
   const CommittedOffset* find_offset(std::string_view group, std::string_view topic, std::int32_t partition) const;
   bool has_pending(std::string_view group, std::string_view topic, std::int32_t partition) const;
+  /// The keys of all committed and pending offsets of a topic. They are valid until the next record.
+  std::vector<OffsetKey> offsets_of_topic(std::string_view topic) const;
   std::size_t offset_count() const { return offset_count_; }
 
   const LiveRecords& live_records() const { return live_; }
@@ -96,7 +99,8 @@ class DurableGroups {
 
   GroupKinds kinds_;
   Groups groups_;
-  std::map<std::int64_t, std::set<std::string>> groups_by_producer_;  // of open transactions
+  std::map<std::int64_t, std::set<std::string>> groups_by_producer_;         // of open transactions
+  std::set<std::pair<std::string_view, std::string_view>> groups_by_topic_;  // views of the keys of committed offsets
   LiveRecords live_;
   std::size_t offset_count_ = 0;
 };

@@ -106,7 +106,7 @@ void GroupCoordinator::end_waiting() {
 
 void GroupCoordinator::removed(const TopicImage& topic) {
   environment_.update(metadata_.image());  // its own listener is called later
-  for (const auto& log : logs()) log->topic_removed(topic.name);
+  for (const auto& log : logs()) log->topic_removed(topic.name, topic.id);
 }
 
 asio::awaitable<bool> GroupCoordinator::forgotten() {

@@ -45,15 +45,15 @@ bool GroupLog::skips_expiry_check(std::int64_t checks_max) {
   return true;
 }
 
-void GroupLog::topic_removed(std::string_view topic) {
-  removed_topics_.emplace_back(topic);
+void GroupLog::topic_removed(std::string_view name, const protocol::Uuid& id) {
+  removed_topics_.emplace_back(name, id);
   forget_removed_topics();
 }
 
 void GroupLog::forget_removed_topics() {
   while (!removed_topics_.empty() && is_available()) {
     GroupOutcome outcome;
-    machine_.remove_topic(removed_topics_.back(), outcome);
+    machine_.remove_topic(removed_topics_.back().first, removed_topics_.back().second, outcome);
     removed_topics_.pop_back();
     write(std::move(outcome));
   }

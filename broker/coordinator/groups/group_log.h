@@ -39,7 +39,7 @@ class GroupLog final : public CoordinatorLog {
   bool skips_expiry_check(std::int64_t checks_max);
 
   /// Deletes the topic's offsets, now or before the next request.
-  void topic_removed(std::string_view topic);
+  void topic_removed(std::string_view name, const protocol::Uuid& id);
 
  private:
   template <class Answer>
@@ -73,7 +73,7 @@ class GroupLog final : public CoordinatorLog {
   void forget_removed_topics();
 
   GroupMachine machine_;
-  std::vector<std::string> removed_topics_;  // their offsets are not deleted yet
+  std::vector<std::pair<std::string, protocol::Uuid>> removed_topics_;  // their offsets are not deleted yet
   std::int64_t expiry_checks_to_skip_ = 0;
   std::uint64_t last_ticket_ = 0;
   Answers<JoinAnswer> joins_;

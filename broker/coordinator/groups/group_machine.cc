@@ -67,9 +67,9 @@ ErrorCode GroupMachine::remove_group(std::string_view group_id, GroupOutcome& ou
   return ErrorCode::kNone;
 }
 
-void GroupMachine::remove_topic(std::string_view topic, GroupOutcome& out) {
-  offsets_.remove_topic(topic, out);
-  groups_.for_each([&](LiveGroup& group) { group.forget_deleted_topics(out); });
+void GroupMachine::remove_topic(std::string_view name, const protocol::Uuid& id, GroupOutcome& out) {
+  offsets_.remove_topic(name, out);
+  groups_.forget_topic(id);
 }
 
 void GroupMachine::remove_unknown_topics(GroupOutcome& out) {

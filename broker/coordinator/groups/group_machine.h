@@ -69,7 +69,7 @@ class GroupMachine {
   /// Deletes a group with its offsets. NON_EMPTY_GROUP, GROUP_ID_NOT_FOUND.
   protocol::ErrorCode remove_group(std::string_view group_id, GroupOutcome& out);
   /// Deletes what the groups store about a topic that is gone.
-  void remove_topic(std::string_view topic, GroupOutcome& out);
+  void remove_topic(std::string_view name, const protocol::Uuid& id, GroupOutcome& out);
   /// The same after a load, for all topics that are gone.
   void remove_unknown_topics(GroupOutcome& out);
 

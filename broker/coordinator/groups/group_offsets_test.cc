@@ -320,7 +320,7 @@ TEST(GroupOffsets, ADeletedTopicTakesItsOffsetsOfAllGroupsAlong) {
   World world;
   for (const std::string_view group : {"a", "b"})
     for (const std::string_view topic : {"gone", "stays"}) world.commit(1, {}, topic, group);
-  const auto remove_it = [&](GroupOutcome& out) { world.machine().remove_topic("gone", out); };
+  const auto remove_it = [&](GroupOutcome& out) { world.machine().remove_topic("gone", {}, out); };
   world.settle(remove_it);
   for (const std::string_view group : {"a", "b"}) {
     EXPECT_FALSE(world.committed("gone", group));

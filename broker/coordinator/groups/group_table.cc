@@ -45,6 +45,7 @@ void GroupTable::add(std::string_view group_id, std::unique_ptr<LiveGroup> group
   const auto [entry, is_new] = entries_.try_emplace(id, id);
   protocol::check(is_new, "a group is added under an unused id");
   entry->second.group = std::move(group);
+  entry->second.group->watch_topics(topic_watchers_);
   set_timer(id);
 }
 
@@ -58,6 +59,10 @@ void GroupTable::remove(std::string_view group_id, std::vector<GroupRecord>& rec
 
 void GroupTable::forget(std::string_view group_id) {
   if (const auto found = entries_.find(group_id); found != entries_.end()) entries_.erase(found);
+}
+
+void GroupTable::forget_topic(const protocol::Uuid& topic) {
+  for (auto [next, end] = topic_watchers_.equal_range(topic); next != end;) (next++)->second->forget_topic(topic);
 }
 
 void GroupTable::set_timer(std::string_view group_id) {

@@ -47,6 +47,9 @@ class GroupTable {
   /// Destroys a group without writing anything.
   void forget(std::string_view group_id);
 
+  /// Tells the groups that watch a topic of its deletion.
+  void forget_topic(const protocol::Uuid& topic);
+
   /// Schedules the group's tick() for its next_due().
   void set_timer(std::string_view group_id);
   GroupTimers& timers() { return timers_; }
@@ -62,6 +65,7 @@ class GroupTable {
 
   const DurableGroups& durable_;
   GroupTimers timers_;
+  TopicWatchers topic_watchers_;
   std::map<std::string, Entry, std::less<>> entries_;
 };
 

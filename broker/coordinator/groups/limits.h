@@ -35,4 +35,8 @@ inline constexpr std::chrono::seconds kNobodyJoinedWaitMin{1};
 inline constexpr std::size_t kOffsetsExpiredAtOnceMax = 1000;
 inline constexpr std::size_t kGroupsLookedAtOnceMax = 1000;
 
+/// The topics whose creation, deletion or growth is remembered. A group that has missed more changes than this since
+/// its last heartbeat looks up all of its topics.
+inline constexpr std::size_t kRecentTopicChangesMax = 4096;
+
 }  // namespace braid::broker

@@ -1,11 +1,13 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string_view>
 #include <vector>
 
 #include "broker/coordinator/groups/group_requests.h"
+#include "protocol/base/uuid.h"
 
 namespace braid::broker {
 
@@ -16,6 +18,11 @@ struct OffsetExpiry {
   bool keeps_subscribed = false;  // the offsets of subscribed topics stay
   bool keeps_group = false;       // the group stays even without offsets
 };
+
+class LiveGroup;
+
+/// The groups that must hear of a topic's deletion, by topic id. Each group adds and removes its own entries.
+using TopicWatchers = std::multimap<protocol::Uuid, LiveGroup*>;
 
 /// What the coordinator needs from a group of any type. Requests of the type's own protocol go to the derived class.
 /// Only a GroupTable destroys a group, so none of these functions does.
@@ -47,8 +54,14 @@ class LiveGroup {
   /// When tick() has work. GroupTable::set_timer() must follow every change that makes it earlier.
   virtual std::optional<protocol::Instant> next_due() const { return std::nullopt; }
   virtual void tick(GroupTime /*time*/, GroupOutcome& /*out*/) {}
-  /// Called after a topic was deleted, and after a load. Groups that can wait for their next heartbeat compare
-  /// GroupEnvironment::version() instead.
+
+  // Groups that can wait for their next heartbeat compare GroupEnvironment::version() instead of using these three.
+
+  /// Called when the group enters its table. The watchers outlive the group.
+  virtual void watch_topics(TopicWatchers& /*watchers*/) {}
+  /// Called after a topic that the group watches was deleted. The group must stop watching it.
+  virtual void forget_topic(const protocol::Uuid& /*topic*/) {}
+  /// Called after a load.
   virtual void forget_deleted_topics(GroupOutcome& /*out*/) {}
 };
 

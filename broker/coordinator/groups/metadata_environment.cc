@@ -6,6 +6,7 @@
 
 #include "broker/config/config_key.h"
 #include "broker/config/value.h"
+#include "broker/coordinator/groups/limits.h"
 #include "broker/metadata/features.h"
 #include "broker/metadata/mirror_records.h"
 #include "broker/metadata/security_image.h"
@@ -20,13 +21,14 @@ std::optional<SubscribableTopic> subscribable(const MetadataImage& image, const 
                            is_mirrored && all_brokers_support(image, FeatureLevel::kScheduling)};
 }
 
-/// A new version makes every group evaluate its regular expressions over all topics, so frequent changes that cannot
+bool changes_partition_count(const TopicChange& topic) {
+  return topic.before == nullptr || topic.after == nullptr ||
+         topic.before->partition_count != topic.after->partition_count;
+}
+
+/// A new version makes every group evaluate its regular expressions again, so frequent changes that cannot
 /// affect a group, such as elections and ISR changes, must not cause one.
 bool affects_groups(const MetadataChange& change) {
-  const auto changes_partition_count = [](const TopicChange& topic) {
-    return topic.before == nullptr || topic.after == nullptr ||
-           topic.before->partition_count != topic.after->partition_count;
-  };
   // Iterators of two indexes are equal only while they share their root, which any change copies.
   const bool configs_changed = change.before.resources.begin() != change.after.resources.begin();
   return configs_changed || change.before.security->acls != change.after.security->acls ||
@@ -37,7 +39,35 @@ bool affects_groups(const MetadataChange& change) {
 
 void MetadataEnvironment::update(std::shared_ptr<const MetadataImage> latest, std::span<const TopicChange> topics) {
   if (image_ == nullptr || affects_groups({*image_, *latest, topics})) ++update_count_;
+  if (image_ != nullptr && image_->security->acls != latest->security->acls) acl_version_ = version();
   image_ = std::move(latest);
+  const std::int64_t current = version();
+  for (const TopicChange& topic : topics) {
+    if (!changes_partition_count(topic)) continue;
+    changed_topics_.push_back({current, (topic.after != nullptr ? topic.after : topic.before)->name});
+    if (changed_topics_.size() <= kRecentTopicChangesMax) continue;
+    forgotten_version_ = changed_topics_.front().version;
+    changed_topics_.pop_front();
+  }
+}
+
+bool MetadataEnvironment::topics_may_have_changed(std::int64_t since,
+                                                  const std::function<bool(std::string_view)>& is_relevant) const {
+  if (since < forgotten_version_) return true;
+  for (auto next = changed_topics_.rbegin(); next != changed_topics_.rend() && next->version > since; ++next)
+    if (is_relevant(next->name)) return true;
+  return false;
+}
+
+std::optional<std::vector<std::string>> MetadataEnvironment::only_topics_changed(std::int64_t since) const {
+  if (since < std::max(forgotten_version_, acl_version_)) return std::nullopt;
+  std::vector<std::string> names;
+  std::int64_t unexplained = version();  // the highest version for which no topic has been found
+  for (auto next = changed_topics_.rbegin(); next != changed_topics_.rend() && next->version > since; ++next) {
+    if (next->version == unexplained) --unexplained;
+    names.push_back(next->name);
+  }
+  return unexplained == since ? std::optional(std::move(names)) : std::nullopt;
 }
 
 std::optional<SubscribableTopic> MetadataEnvironment::find_topic(std::string_view name) const {

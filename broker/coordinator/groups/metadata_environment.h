@@ -2,10 +2,14 @@
 
 #include <chrono>
 #include <cstdint>
+#include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "broker/coordinator/membership/group_environment.h"
 #include "broker/metadata/image.h"
@@ -30,13 +34,26 @@ class MetadataEnvironment final : public GroupEnvironment {
   std::int64_t setting(std::string_view group_id, std::string_view key) const override;
   GroupTiming timing(std::string_view group_id, std::string_view protocol) const override;
   std::int64_t version() const override { return update_count_ + (clock_.now() - started_) / refresh_interval_; }
+  bool topics_may_have_changed(std::int64_t since,
+                               const std::function<bool(std::string_view)>& is_relevant) const override;
+  /// The topics that were created, deleted or enlarged after the version `since`. Nothing if that is no longer known,
+  /// or if the version has also risen for another reason.
+  std::optional<std::vector<std::string>> only_topics_changed(std::int64_t since) const;
 
  private:
+  struct ChangedTopic {
+    std::int64_t version = 0;  // the first that has the change
+    std::string name;
+  };
+
   const protocol::Clock& clock_;
   const protocol::Instant started_;
   const std::chrono::milliseconds refresh_interval_;
   std::shared_ptr<const MetadataImage> image_;
   std::int64_t update_count_ = 0;
+  std::int64_t acl_version_ = 0;             // the first that has the latest ACLs
+  std::deque<ChangedTopic> changed_topics_;  // oldest first
+  std::int64_t forgotten_version_ = 0;       // of the last change that was dropped from that list
 };
 
 }  // namespace braid::broker

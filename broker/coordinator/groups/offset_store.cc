@@ -101,14 +101,7 @@ OffsetStore::DeletedOffsets OffsetStore::delete_offsets(std::string_view group_i
 }
 
 void OffsetStore::remove_topic(std::string_view topic, GroupOutcome& out) {
-  for (const auto& [group_id, durable] : durable_.groups()) {
-    for (const auto& [key, pending] : durable.pending)
-      if (key.topic == topic) out.records.push_back(record_of_no_offset({group_id, topic, key.partition}));
-    const auto partitions = durable.offsets.find(topic);
-    if (partitions == durable.offsets.end()) continue;
-    for (const auto& [partition, committed] : partitions->second)
-      out.records.push_back(record_of_no_offset({group_id, partitions->first, partition}));
-  }
+  for (const OffsetKey& key : durable_.offsets_of_topic(topic)) out.records.push_back(record_of_no_offset(key));
 }
 
 void OffsetStore::remove_unknown_topics(GroupOutcome& out) {

@@ -63,7 +63,7 @@ TEST_F(PendingOffsets, AreNotOverriddenByRewritingOrExpiry) {
 TEST_F(PendingOffsets, AreDeletedWithTheirTopicGroupOrOffset) {
   using Deletion = void (*)(GroupMachine&, GroupOutcome&);
   const std::map<std::string, Deletion> deletions = {
-      {"topic", [](GroupMachine& machine, GroupOutcome& out) { machine.remove_topic("t", out); }},
+      {"topic", [](GroupMachine& machine, GroupOutcome& out) { machine.remove_topic("t", {}, out); }},
       {"load", [](GroupMachine& machine, GroupOutcome& out) { machine.remove_unknown_topics(out); }},
       {"group", [](GroupMachine& machine, GroupOutcome& out) { machine.remove_group("g", out); }},
       {"offset",

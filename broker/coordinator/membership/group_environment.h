@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string_view>
 
@@ -40,6 +41,10 @@ class GroupEnvironment {
   virtual GroupTiming timing(std::string_view group_id, std::string_view protocol) const = 0;
   /// Not negative. It rises whenever topics, configurations or ACLs may have changed, and restarts with the process.
   virtual std::int64_t version() const = 0;
+  /// False if no topic that `is_relevant` has been created, deleted or enlarged after the version `since`. It may be
+  /// true without such a change, and is true for a negative version.
+  virtual bool topics_may_have_changed(std::int64_t since,
+                                       const std::function<bool(std::string_view)>& is_relevant) const = 0;
 };
 
 }  // namespace braid::broker

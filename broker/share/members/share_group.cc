@@ -54,6 +54,10 @@ ShareGroup::ShareGroup(StoredShareGroup stored, const GroupEnvironment& environm
   for (auto& [id, member] : stored_.members) roster_.set_session_due(member, now + timing_.session_timeout);
 }
 
+ShareGroup::~ShareGroup() {
+  for (const auto& [topic, place] : watched_) watchers_->erase(place);
+}
+
 ShareGroup* ShareGroup::find_or_create(GroupTable& groups, std::string_view id, const GroupEnvironment& environment,
                                        GroupTime time, GroupOutcome& out) {
   if (!groups.exists(id)) {
@@ -103,7 +107,11 @@ ConsumerHeartbeatResult ShareGroup::heartbeat(const ConsumerHeartbeat& request, 
   ShareMember& member = stored_.members[std::string(request.member_id)];
   member.id = request.member_id;
   const bool resubscribed = update_profile(member, request, out);
-  if (resubscribed || environment_version_ != environment_.version()) follow_topics(resubscribed, out);
+  if (resubscribed) {
+    follow_topics(true, out);
+  } else {
+    follow_environment(out);
+  }
   if (stored_.target_is_due(time.wall, timing_.assignment_interval)) compute_target(time, out);
   const bool changed = (resubscribed || member.epoch != stored_.target_epoch) && adopt_target(member, out);
   roster_.set_session_due(member, time.now + timing_.session_timeout);
@@ -127,6 +135,19 @@ bool ShareGroup::update_profile(ShareMember& member, const ConsumerHeartbeat& re
   return resubscribed;
 }
 
+void ShareGroup::follow_environment(GroupOutcome& out) {
+  const std::int64_t version = environment_.version();
+  if (environment_version_ == version) return;
+  const auto is_subscribed = [this](std::string_view topic) {
+    return std::ranges::any_of(stored_.members,
+                               [&](const auto& member) { return member.second.profile.topics.contains(topic); });
+  };
+  if (has_unwritten_deletions_ || environment_.topics_may_have_changed(environment_version_, is_subscribed))
+    return follow_topics(false, out);
+  environment_version_ = version;
+  timing_ = environment_.timing(stored_.id, "share");
+}
+
 /// Lists subscribed partitions without state as initializing, and raises the epoch if a new target is needed.
 void ShareGroup::follow_topics(bool members_changed, GroupOutcome& out) {
   environment_version_ = environment_.version();
@@ -140,6 +161,7 @@ void ShareGroup::follow_topics(bool members_changed, GroupOutcome& out) {
   std::uint64_t initialized_count = 0;
   for (const std::string& name : names) {
     const auto topic = environment_.find_topic(name);
+    if (topic && !has_state_of(topic->id)) watch(topic->id);
     if (topic && stored_.copied_topics.erase(topic->id) > 0) marks_changed = true;
     if (topic && topic->marks_local_changes && !has_state_of(topic->id))
       marks_changed = stored_.uncopied_topics.insert(topic->id).second || marks_changed;
@@ -153,7 +175,7 @@ void ShareGroup::follow_topics(bool members_changed, GroupOutcome& out) {
       }
     }
   }
-  if (has_new_partitions) write(ShareRecordType::kStateTopics, out);
+  if (std::exchange(has_unwritten_deletions_, false) || has_new_partitions) write(ShareRecordType::kStateTopics, out);
 
   const auto hash =
       static_cast<std::int64_t>(static_cast<std::uint64_t>(topics_hash(names, environment_)) + initialized_count);
@@ -251,6 +273,7 @@ void ShareGroup::begin_reset(const ConsumedPartitions& partitions, GroupOutcome&
   for (const ConsumedPartition& partition : partitions) {
     const auto topic = environment_.find_topic(partition.topic);
     if (!topic || move_partition(partition, stored_.initialized, stored_.initializing)) continue;
+    watch(topic->id);
     stored_.initializing.try_emplace(topic->id, StateTopic{std::string(topic->name)})
         .first->second.partitions.insert(partition.index);
   }
@@ -305,11 +328,33 @@ void ShareGroup::finish_calls(std::span<const StateCall> calls, GroupOutcome& ou
   stored_.target_timestamp = 0;  // new partitions do not wait for the assignment interval
 }
 
-void ShareGroup::forget_deleted_topics(GroupOutcome& out) {
-  std::size_t count = 0;
+void ShareGroup::watch_topics(TopicWatchers& watchers) {
+  watchers_ = &watchers;
+  for (const StateTopics* const list : {&stored_.initializing, &stored_.initialized, &stored_.deleting})
+    for (const auto& topic : *list) watch(topic.first);
+}
+
+void ShareGroup::watch(const protocol::Uuid& topic) {
+  if (watchers_ != nullptr && !watched_.contains(topic)) watched_.emplace(topic, watchers_->emplace(topic, this));
+}
+
+void ShareGroup::forget_topic(const protocol::Uuid& topic) {
   for (StateTopics* const list : {&stored_.initializing, &stored_.initialized, &stored_.deleting})
-    count += std::erase_if(*list, [this](const auto& topic) { return !environment_.find_topic(topic.first); });
-  if (count > 0) write(ShareRecordType::kStateTopics, out);
+    if (list->erase(topic) > 0) has_unwritten_deletions_ = true;
+  stored_.copied_topics.erase(topic);
+  stored_.uncopied_topics.erase(topic);
+  watchers_->erase(watched_.extract(topic).mapped());
+}
+
+void ShareGroup::forget_deleted_topics(GroupOutcome& out) {
+  std::vector<protocol::Uuid> deleted;
+  for (const auto& [topic, place] : watched_)
+    if (!environment_.find_topic(topic)) deleted.push_back(topic);
+  const std::size_t marks_before = stored_.copied_topics.size() + stored_.uncopied_topics.size();
+  for (const protocol::Uuid& topic : deleted) forget_topic(topic);
+  if (std::exchange(has_unwritten_deletions_, false)) write(ShareRecordType::kStateTopics, out);
+  if (stored_.copied_topics.size() + stored_.uncopied_topics.size() < marks_before)
+    write(ShareRecordType::kGroupEpoch, out);
   forget_copies_without_state(out);
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <span>
@@ -28,6 +29,7 @@ class ShareGroup final : public LiveGroup {
   ShareGroup(StoredShareGroup stored, const GroupEnvironment& environment, protocol::Instant now);
   ShareGroup(const ShareGroup&) = delete;
   ShareGroup& operator=(const ShareGroup&) = delete;
+  ~ShareGroup() override;
 
   /// Finds the group, or creates it if the id is unused. Null if the id has another type.
   static ShareGroup* find_or_create(GroupTable& groups, std::string_view id, const GroupEnvironment& environment,
@@ -73,18 +75,23 @@ class ShareGroup final : public LiveGroup {
   OffsetExpiry offset_expiry() const override { return {.enabled = false}; }
   std::optional<protocol::Instant> next_due() const override { return roster_.next_due(); }
   void tick(GroupTime time, GroupOutcome& out) override;
+  void watch_topics(TopicWatchers& watchers) override;
+  /// The record that lists the topic also lists all others, so the next heartbeat or load rewrites it.
+  void forget_topic(const protocol::Uuid& topic) override;
   void forget_deleted_topics(GroupOutcome& out) override;
 
  private:
   ConsumerHeartbeatResult check_sender(const ConsumerHeartbeat& request) const;
   /// Returns true if the member's subscription changed.
   bool update_profile(ShareMember& member, const ConsumerHeartbeat& request, GroupOutcome& out);
+  void follow_environment(GroupOutcome& out);
   void follow_topics(bool members_changed, GroupOutcome& out);
   void compute_target(GroupTime time, GroupOutcome& out);
   /// Returns true if the member's partitions changed.
   bool adopt_target(ShareMember& member, GroupOutcome& out);
   void remove(const std::set<std::string>& member_ids, GroupOutcome& out);
   void forget_copies_without_state(GroupOutcome& out);
+  void watch(const protocol::Uuid& topic);
   void write(ShareRecordType type, GroupOutcome& out, const ShareMember* member = nullptr) const {
     out.records.push_back(share_record(type, stored_, member));
   }
@@ -93,6 +100,9 @@ class ShareGroup final : public LiveGroup {
   StoredShareGroup stored_;
   MemberRoster<ShareMember> roster_{stored_.members};
   GroupTiming timing_;
+  TopicWatchers* watchers_ = nullptr;                          // null until the group is in a table
+  std::map<protocol::Uuid, TopicWatchers::iterator> watched_;  // includes every topic that stored_ lists
+  bool has_unwritten_deletions_ = false;
   std::int64_t environment_version_ = -1;  // that follow_topics() saw; -1 after the state topics changed
 };
 

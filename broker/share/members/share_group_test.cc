@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 #include <numeric>
+#include <utility>
 
 #include "broker/share/members/share_assignor.h"
 #include "broker/share/state/share_state_table.h"
@@ -84,6 +85,40 @@ TEST_F(ShareGroups, AStableGroupWritesNothingAndASilentMemberIsRemoved) {
   EXPECT_EQ(world.machine().next_due(), std::nullopt);
 }
 
+TEST_F(ShareGroups, AChangeOfAnotherTopicLooksUpNoTopic) {
+  beat("a");
+  finish(group().pending_calls());
+  const std::int32_t epoch = beat("a").epoch;
+  const protocol::Uuid other = world.environment().set_topic("other", 1);
+  world.environment().delete_topic("other");
+  world.environment().lookup_count = 0;
+  world.settle([&](GroupOutcome& out) { world.machine().remove_topic("other", other, out); });
+  beat("a", epoch);
+  EXPECT_EQ(world.environment().lookup_count, 0U);
+}
+
+TEST_F(ShareGroups, ADeletedTopicIsForgottenAtOnceAndLeavesTheRecordsWithTheNextHeartbeatOrLoad) {
+  for (const bool reloads : {false, true}) {
+    topic = world.environment().set_topic("t", 2);
+    beat("a");
+    finish(group().pending_calls());
+    if (reloads) world.restart();
+    world.environment().delete_topic("t");
+    const std::size_t record_count = world.log().size();
+    world.settle([&](GroupOutcome& out) { world.machine().remove_topic("t", topic, out); });
+    EXPECT_FALSE(group().has_state_of(topic));
+    EXPECT_EQ(world.log().size(), record_count);
+    if (reloads) {
+      world.restart();
+      world.settle([&](GroupOutcome& out) { world.machine().remove_unknown_topics(out); });
+    } else {
+      beat("a");
+    }
+    world.restart();
+    EXPECT_FALSE(group().has_state_of(topic)) << "reloads: " << reloads;
+  }
+}
+
 TEST_F(ShareGroups, AGroupIsDeletedOnlyAfterItsState) {
   beat("a");
   beat("a", kLeaveEpoch);
@@ -135,6 +170,25 @@ class ShareStates : public testing::Test {
 
   ShareStateTable table;
 };
+
+TEST_F(ShareStates, TheEntriesOfOneTopicAreFoundInAllGroups) {
+  const auto id = [](std::uint64_t number) { return protocol::uuid_from_halves(7, number); };
+  for (const char* const group : {"a", "b"}) {
+    for (const std::uint64_t topic : {1U, 2U, 3U}) {
+      StateCall call{StateOperation::kInitialize, {group, id(topic), 0}};
+      const auto record = table.decide(call, {{}, true, true, 500});
+      ASSERT_TRUE(record && table.replay(record->key, record->value_view(), {}).has_value());
+    }
+  }
+  std::vector<CoordinatorRecord> tombstones;
+  table.append_tombstones(id(2), tombstones);
+  for (const CoordinatorRecord& each : std::exchange(tombstones, {}))
+    ASSERT_TRUE(table.replay(each.key, std::nullopt, {}).has_value());
+  EXPECT_EQ(table.entries().size(), 4U);
+  for (const auto& [key, entry] : table.entries()) EXPECT_NE(key.topic, id(2));
+  table.append_tombstones(id(2), tombstones);
+  EXPECT_TRUE(tombstones.empty());
+}
 
 TEST_F(ShareStates, AReadFencesEarlierLeadersAndAResetFencesAll) {
   run(StateOperation::kInitialize, {.state_epoch = 1});

@@ -1,8 +1,9 @@
 #include "broker/share/state/share_coordinator.h"
 
-#include <algorithm>
 #include <memory>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "broker/peer/leader_route.h"
 #include "broker/peer/peers.h"
@@ -58,9 +59,12 @@ ShareCoordinator::ShareCoordinator(PartitionRegistry& registry, MetadataLog& met
 
 void ShareCoordinator::start() {
   metadata_.listen([this](const MetadataChange& change) {
-    if (std::ranges::none_of(change.topics, [](const TopicChange& topic) { return topic.after == nullptr; })) return;
-    post_to(lane_.loop(), [this] {
-      for (const auto& state_log : runtime_.logs()) state_log->forget_deleted_topics();
+    std::vector<protocol::Uuid> deleted;
+    for (const TopicChange& topic : change.topics)
+      if (topic.after == nullptr) deleted.push_back(topic.before->id);
+    if (deleted.empty()) return;
+    post_to(lane_.loop(), [this, topics = std::move(deleted)] {
+      for (const auto& state_log : runtime_.logs()) state_log->forget_topics(topics);
     });
   });
   runtime_.start();

@@ -22,9 +22,17 @@ void ShareStateLog::execute(StateCall& call) {
   }
 }
 
+void ShareStateLog::forget_topics(std::span<const protocol::Uuid> topics) {
+  std::vector<CoordinatorRecord> tombstones;
+  for (const protocol::Uuid& topic : topics) table_.append_tombstones(topic, tombstones);
+  if (tombstones.empty()) return;
+  if (is_available()) return append(std::move(tombstones));
+  may_have_missed_deletions_ = true;
+}
+
 // A coordinator initializes only topics that it knows, so its successor's metadata has them too.
 void ShareStateLog::forget_deleted_topics() {
-  if (!is_available()) return;
+  if (!is_available() || !std::exchange(may_have_missed_deletions_, false)) return;
   const auto image = metadata_.image();
   std::vector<CoordinatorRecord> tombstones;
   for (const auto& [key, entry] : table_.entries())

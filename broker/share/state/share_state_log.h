@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "broker/coordinator/runtime/coordinator_log.h"
@@ -25,10 +26,13 @@ class ShareStateLog final : public CoordinatorLog {
   const ShareStateTable& table() const { return table_; }
   /// Decides and appends, while the log is available. The result counts once the log is committed.
   void execute(StateCall& call);
-  /// Deletes the state of topics that no longer exist, now or when the log is available again.
-  void forget_deleted_topics();
+  /// Deletes the state of these deleted topics, now or when the log is available again.
+  void forget_topics(std::span<const protocol::Uuid> topics);
 
  private:
+  /// Visits every entry, if a deletion may have been missed.
+  void forget_deleted_topics();
+
   protocol::Result<void> replay(const ReplayedRecord& record) override {
     return table_.replay(record.key, record.value, record.place);
   }
@@ -46,6 +50,7 @@ class ShareStateLog final : public CoordinatorLog {
   const std::int64_t updates_per_snapshot_;
   const std::size_t record_bytes_max_;
   ShareStateTable table_;
+  bool may_have_missed_deletions_ = true;
 };
 
 }  // namespace braid::broker

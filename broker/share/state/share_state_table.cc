@@ -157,7 +157,7 @@ protocol::Result<void> ShareStateTable::replay(protocol::ByteView key, const std
     protocol::ShareSnapshotValue stored;
     TRY(ShareState state, decode_value(*value, arena, stored));
     auto& [own_key, entry] = *entries_.try_emplace(std::move(share_key)).first;
-    entry.key = &own_key;
+    if (std::exchange(entry.key, &own_key) == nullptr) by_topic_.insert(&own_key);
     entry.state = std::move(state);
     entry.state.state_epoch = stored.state_epoch;
     entry.snapshot_epoch = stored.snapshot_epoch;
@@ -175,6 +175,7 @@ protocol::Result<void> ShareStateTable::replay(protocol::ByteView key, const std
     ++found->second.update_count;
   } else if (type == kSnapshotType) {
     live_.remove(found->second);
+    by_topic_.erase(&found->first);
     entries_.erase(found);
   }
   return protocol::ok();
@@ -191,6 +192,12 @@ std::vector<CoordinatorRecord> ShareStateTable::oldest(std::int64_t bytes_max, p
     records.push_back(std::move(record));
   }
   return records;
+}
+
+void ShareStateTable::append_tombstones(const protocol::Uuid& topic, std::vector<CoordinatorRecord>& records) const {
+  const ShareKey lowest{{}, topic, std::numeric_limits<std::int32_t>::min()};
+  for (auto next = by_topic_.lower_bound(&lowest); next != by_topic_.end() && (*next)->topic == topic; ++next)
+    records.push_back(tombstone(**next));
 }
 
 CoordinatorRecord ShareStateTable::tombstone(const ShareKey& key) {

@@ -3,6 +3,8 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
+#include <tuple>
 #include <vector>
 
 #include "broker/coordinator/runtime/coordinator_record.h"
@@ -46,9 +48,18 @@ class ShareStateTable {
   /// New snapshots of the entries with the oldest ones, about `bytes_max`.
   std::vector<CoordinatorRecord> oldest(std::int64_t bytes_max, protocol::WallTime now) const;
   static CoordinatorRecord tombstone(const ShareKey& key);
+  /// Adds a tombstone for each entry of the topic.
+  void append_tombstones(const protocol::Uuid& topic, std::vector<CoordinatorRecord>& records) const;
 
  private:
+  struct TopicFirst {
+    bool operator()(const ShareKey* a, const ShareKey* b) const {
+      return std::tie(a->topic, *a) < std::tie(b->topic, *b);
+    }
+  };
+
   Entries entries_;
+  std::set<const ShareKey*, TopicFirst> by_topic_;  // the keys of entries_
   LiveRecords live_;
 };
 
