@@ -61,24 +61,30 @@ bool update_partitions(ShareSession& session, const Message& message) {
       if (session.partitions.size() >= kShareSessionPartitionsMax && !session.partitions.contains(id)) return false;
       ShareSession::Entry& entry = session.partitions[id];
       if (!std::exchange(entry.is_fetched, true)) entry.is_unreported = true;
+      if (entry.is_unreported) session.active.insert(id);
     }
   }
   for (const auto& topic : message.forgotten_topics_data) {
-    for (const std::int32_t index : topic.partitions)
-      if (const auto found = session.partitions.find({topic.topic_id, index}); found != session.partitions.end())
-        found->second.is_fetched = false;
+    for (const std::int32_t index : topic.partitions) {
+      const auto found = session.partitions.find({topic.topic_id, index});
+      if (found == session.partitions.end()) continue;
+      found->second.is_fetched = false;
+      session.active.insert(found->first);
+    }
   }
   return true;
 }
 
 void drop_removed_partitions(ShareSession& session) {
-  for (auto next = session.partitions.begin(); next != session.partitions.end();) {
-    const auto each = next++;
-    ShareSession::Entry& entry = each->second;
+  for (auto next = session.active.begin(); next != session.active.end();) {
+    const ConsumedPartition id = *next++;
+    ShareSession::Entry& entry = session.partitions.at(id);
     if (entry.is_fetched) continue;
     entry.watcher.unlink();
-    if (entry.partition == nullptr || !entry.partition->is_ready() || !entry.partition->holds_any(session.holder))
-      session.partitions.erase(each);
+    if (entry.partition != nullptr && entry.partition->is_ready() && entry.partition->holds_any(session.holder))
+      continue;
+    session.partitions.erase(id);
+    session.active.erase(id);
   }
 }
 

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/share/delivery/limits.h"
 #include "broker/testing/test_fetches.h"
 #include "broker/testing/test_groups.h"
 #include "protocol/messages/91_alter_share_group_offsets.h"
@@ -129,6 +130,32 @@ TEST_F(ShareFetchReads, StopsWaitingForMemoryAtItsDeadline) {
   memory_.give_back(memory_.limit_bytes());
   node_.run_until([&] { return memory_.used_bytes() == 0; });  // what was granted too late comes back
   EXPECT_EQ(acquire(), (Counts{{0, 1}}));
+}
+
+TEST_F(ShareFetchReads, AWideSessionLooksOnlyAtThePartitionsThatHaveNews) {
+  constexpr std::int32_t kWideCount = 4 * kIdleSharePartitionsRecheckedMax;
+  const protocol::Uuid wide = create_topic(node_, "wide", kWideCount);
+  std::vector<protocol::AlterShareGroupOffsetsRequest::Partition> starts(kWideCount);
+  std::vector<ShareFetchRequest::FetchPartition> partitions(kWideCount);
+  for (std::size_t index = 0; index < partitions.size(); ++index)
+    starts[index].partition_index = partitions[index].partition_index = static_cast<std::int32_t>(index);
+  const protocol::AlterShareGroupOffsetsRequest::Topic reset{"wide", starts};
+  const protocol::AlterShareGroupOffsetsRequest request{"g", {&reset, 1}};
+  ASSERT_EQ(node_.ask<protocol::AlterShareGroupOffsetsResponse>(request, 0).error_code, ErrorCode::kNone);
+  const ShareFetchRequest::FetchTopic topic{wide, partitions};
+  ShareFetchRequest adding = request_;
+  adding.topics = {&topic, 1};
+  node_.send(frame_of(adding, kVersion));
+  ++request_.share_session_epoch;
+  receive();
+
+  const protocol::Bytes batch = batch_of_values({"a"});
+  const ShareSessions::Session session = node_.node().share_sessions.find("g", "m");
+  for (const std::int32_t index : {kWideCount - 1, kWideCount / 2, 3}) {
+    produce(node_, batch, {.topic = "wide", .partition = index});
+    EXPECT_EQ(acquire(), (Counts{{index, 1}}));
+    EXPECT_LE(session->active.size(), 1U);
+  }
 }
 
 }  // namespace

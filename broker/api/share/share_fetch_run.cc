@@ -69,12 +69,18 @@ void ShareFetchRun::wait_for_memory() {
 void ShareFetchRun::survey() {
   const auto image = node_.metadata.image();
   candidates_.clear();
-  bool has_usable = false;
-  for (auto& [id, entry] : session_->partitions) {
+  session_->recheck_next_partitions();
+  ConsumedPartitions& active = session_->active;
+  bool has_usable = active.size() < session_->partitions.size();
+  for (auto next = active.begin(); next != active.end();) {
+    const ConsumedPartition id = *next++;
+    ShareSession::Entry& entry = session_->partitions.at(id);
     if (!entry.is_fetched) continue;
+    const std::size_t candidates_before = candidates_.size();
     const ErrorCode error = survey_partition(*image, id, entry);
     has_usable = has_usable || error == ErrorCode::kNone;
     if (error == ErrorCode::kNone) {
+      if (candidates_.size() == candidates_before && !entry.is_unreported) active.erase(id);
       if (const auto earlier = results_.find(id); earlier != results_.end()) earlier->second.error = error;
       continue;
     }
@@ -201,7 +207,8 @@ void ShareFetchRun::acquire(const Candidate& candidate, ShareRead& read, bool fi
 }
 
 void ShareFetchRun::finish() {
-  for (auto& [id, entry] : session_->partitions) {
+  for (const ConsumedPartition& id : session_->active) {
+    ShareSession::Entry& entry = session_->partitions.at(id);
     // This session may have been woken for records that it did not take.
     if (entry.partition != nullptr) entry.partition->offer();
     if (!entry.is_fetched) continue;

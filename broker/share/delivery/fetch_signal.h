@@ -4,6 +4,7 @@
 #include <boost/intrusive/list.hpp>
 #include <utility>
 
+#include "broker/coordinator/consumer/partition_set.h"
 #include "broker/runtime/timer.h"
 #include "protocol/base/clock.h"
 
@@ -37,7 +38,12 @@ class FetchSignal {
 
 /// A session's place in the line of one share partition. Destroying it leaves the line.
 struct ShareWatcher : boost::intrusive::list_base_hook<boost::intrusive::link_mode<boost::intrusive::auto_unlink>> {
+  /// Has the session's next fetch look at the partition.
+  void activate() const { active->insert(id); }
+
   FetchSignal* signal = nullptr;
+  ConsumedPartitions* active = nullptr;  // of the session
+  ConsumedPartition id = {};
 };
 
 }  // namespace braid::broker

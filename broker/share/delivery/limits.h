@@ -20,6 +20,8 @@ inline constexpr std::chrono::seconds kIdleRevalidationInterval{60};
 
 /// Partitions of one share session, including unknown ones. Each takes about 150 bytes.
 inline constexpr std::size_t kShareSessionPartitionsMax = 100'000;
+/// The idle partitions of a session that a fetch checks each time it looks for records.
+inline constexpr std::size_t kIdleSharePartitionsRecheckedMax = 64;
 /// Kafka's clients use 22 or 36 characters, and Kafka accepts no more.
 inline constexpr std::size_t kShareMemberIdBytesMax = 36;
 

@@ -57,7 +57,10 @@ void SharePartition::end(ErrorCode reason) {
   set_base_hook::unlink();
   timer_.cancel();
   idle_timer_.cancel();
-  for (const ShareWatcher& watcher : watchers_) watcher.signal->wake();
+  for (const ShareWatcher& watcher : watchers_) {
+    watcher.activate();
+    watcher.signal->wake();
+  }
   release_write_waiters();
 }
 
@@ -84,6 +87,7 @@ bool SharePartition::can_acquire() {
 
 void SharePartition::offer() {
   if (watchers_.empty() || !can_acquire()) return;
+  for (const ShareWatcher& watcher : watchers_) watcher.activate();
   for (ShareWatcher& watcher : watchers_) {
     if (!watcher.signal->wake()) continue;
     watcher.unlink();
@@ -202,6 +206,7 @@ void SharePartition::expire() {
 }
 
 void SharePartition::settings_changed() {
+  for (const ShareWatcher& watcher : watchers_) watcher.activate();
   if (is_ready() && (stays_loaded_ || records_->waiting_count() > 0)) arm_timer(lane().clock().now());
 }
 

@@ -93,7 +93,7 @@ class SharePartition final
   void begin_read() { is_reading_ = is_dry_ = true; }  // any change during the read resets the second
   /// Locks records of the scanned read, or none if `request` allows none. The partition may have ended meanwhile.
   Delivery acquire(ShareRead& read, AcquireRequest request);
-  /// Wakes the next waiting fetch if there is something to acquire.
+  /// If there is something to acquire, activates the partition in its sessions and wakes the next waiting fetch.
   void offer();
 
   // -- acknowledging; is_ready() must be true

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 #include "broker/runtime/spawn.h"
+#include "broker/share/delivery/limits.h"
 
 namespace braid::broker {
 
@@ -10,6 +11,15 @@ bool ShareSession::accept_epoch(std::int32_t epoch) {
   if (epoch != next_epoch) return false;
   next_epoch = epoch == std::numeric_limits<std::int32_t>::max() ? 1 : epoch + 1;
   return true;
+}
+
+void ShareSession::recheck_next_partitions() {
+  auto next = partitions.upper_bound(last_rechecked);
+  for (std::size_t left = std::min(partitions.size(), kIdleSharePartitionsRecheckedMax); left > 0; --left, ++next) {
+    if (next == partitions.end()) next = partitions.begin();
+    last_rechecked = next->first;
+    active.insert(last_rechecked);
+  }
 }
 
 void ShareSession::cancel_fetch() {
@@ -66,7 +76,10 @@ ShareSessions::Session ShareSessions::open(std::string_view group_id, std::strin
   }
   session->connection = std::move(connection);
   session->next_epoch = 1;
-  for (auto& [id, entry] : session->partitions) entry.is_fetched = false;
+  for (auto& [id, entry] : session->partitions) {
+    entry.is_fetched = false;
+    session->active.insert(id);
+  }
   return session;
 }
 
@@ -84,6 +97,7 @@ std::vector<std::shared_ptr<SharePartition>> ShareSessions::close(std::string_vi
     if (entry.partition->holds_any(session.holder)) released.push_back(entry.partition);
   }
   session.partitions.clear();
+  session.active.clear();
   for (const auto& partition : released) partition->release_all(session.holder);
   context_.dead_letters.access().forget(session.holder);
   return released;
@@ -107,6 +121,8 @@ void ShareSessions::attach(ShareSession& session, const ConsumedPartition& id, S
     entry.partition->start();
   }
   entry.watcher.signal = &session.signal;
+  entry.watcher.active = &session.active;
+  entry.watcher.id = id;
   entry.partition->watch(entry.watcher);
 }
 

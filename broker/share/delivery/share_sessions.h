@@ -31,6 +31,9 @@ struct ShareSession {
 
   /// Checks the epoch of a request that continues the session, and expects the next one.
   bool accept_epoch(std::int32_t epoch);
+  /// Activates the next kIdleSharePartitionsRecheckedMax partitions, in turn. That finds the errors of idle partitions
+  /// that nobody announces, such as a revoked permission.
+  void recheck_next_partitions();
   /// Ends the fetch that is under way, if there is one.
   void cancel_fetch();
 
@@ -39,6 +42,10 @@ struct ShareSession {
   CachedShareSettings settings;
   FetchSignal signal;
   std::map<ConsumedPartition, Entry> partitions;
+  /// The partitions that a fetch looks at. Every other one is fetched, reported and attached, has no error and nothing
+  /// to acquire, and its watcher activates it when that changes.
+  ConsumedPartitions active;
+  ConsumedPartition last_rechecked = {};
   std::weak_ptr<void> connection;
   std::string principal;                  // whose share of the sessions it counts against
   std::shared_ptr<bool> fetch_cancelled;  // of the latest fetch
