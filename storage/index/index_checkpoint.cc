@@ -16,6 +16,8 @@ namespace {
 
 constexpr std::int64_t kIndexCheckpointMagic = 0x4252'4958'0000'0002;  // "BRIX", format version 2
 constexpr std::int64_t kNotIndexed = -1;
+/// In a change, the log start of a partition or the end offset in an IndexFile that is no longer listed.
+constexpr Offset kUnlisted{-1};
 
 class IndexCheckpointEncoder {
  public:
@@ -94,6 +96,7 @@ IndexedPartition decode_indexed_partition(protocol::Reader& in) {
   return partition;
 }
 
+/// Decodes the checkpoint or change with which `bytes` begin, and sets its base_bytes.
 Result<IndexCheckpoint> decode_index_checkpoint(ByteView bytes) {
   protocol::Reader in(bytes);
   if (in.i64() != kIndexCheckpointMagic) return make_error_code(StorageErrc::corrupt);
@@ -112,7 +115,60 @@ Result<IndexCheckpoint> decode_index_checkpoint(ByteView bytes) {
   });
   const std::uint32_t crc = protocol::crc32c(bytes.first(bytes.size() - in.remaining()));
   if (in.u32() != crc || !in.ok()) return make_error_code(StorageErrc::corrupt);
+  checkpoint.base_bytes = bytes.size() - in.remaining();
   return checkpoint;
+}
+
+/// The entries of `after` that `before` lacks or has with another value, and `unlisted` for the keys that are gone.
+template <class Value>
+std::map<IndexedId, Value> changed_entries(const std::map<IndexedId, Value>& before,
+                                           const std::map<IndexedId, Value>& after, const Value& unlisted) {
+  std::map<IndexedId, Value> changed;
+  auto old = before.begin();
+  for (const auto& [id, value] : after) {
+    for (; old != before.end() && old->first < id; ++old) changed.emplace(old->first, unlisted);
+    const bool is_known = old != before.end() && old->first == id;
+    if (!is_known || old->second != value) changed.emplace(id, value);
+    if (is_known) ++old;
+  }
+  for (; old != before.end(); ++old) changed.emplace(old->first, unlisted);
+  return changed;
+}
+
+IndexCheckpoint checkpoint_change(const IndexCheckpoint& before, const IndexCheckpoint& after) {
+  const auto unlisted = std::make_shared<const IndexedPartition>(IndexedPartition{.start = kUnlisted});
+  IndexCheckpoint change{after.last_queue_id, changed_entries(before.partitions, after.partitions, unlisted)};
+  for (const IndexFileInfo& file : after.files) {
+    const auto old = std::ranges::find(before.files, file.created_ms, &IndexFileInfo::created_ms);
+    change.files.push_back({file.created_ms, file.next_entry,
+                            old == before.files.end() ? file.ends : changed_entries(old->ends, file.ends, kUnlisted)});
+  }
+  return change;
+}
+
+void apply_checkpoint_change(IndexCheckpoint change, IndexCheckpoint& checkpoint) {
+  checkpoint.last_queue_id = change.last_queue_id;
+  for (const auto& [id, partition] : change.partitions) {
+    checkpoint.partitions[id] = partition;
+    if (partition->start == kUnlisted) checkpoint.partitions.erase(id);
+  }
+  for (IndexFileInfo& file : change.files) {
+    const auto old = std::ranges::find(checkpoint.files, file.created_ms, &IndexFileInfo::created_ms);
+    if (old == checkpoint.files.end()) continue;
+    for (const auto& [id, end] : std::exchange(file.ends, std::move(old->ends))) {
+      file.ends[id] = end;
+      if (end == kUnlisted) file.ends.erase(id);
+    }
+  }
+  checkpoint.files = std::move(change.files);
+}
+
+/// Empty if the file should be replaced instead.
+Bytes change_to_append(const IndexCheckpoint& previous, const IndexCheckpoint& checkpoint) {
+  if (previous.file_bytes == 0 || previous.base_bytes < kIndexCheckpointAppendBytesMin) return {};
+  Bytes change = IndexCheckpointEncoder().encode(checkpoint_change(previous, checkpoint));
+  if (previous.file_bytes + change.size() > std::min(previous.base_bytes / 2 * 3, kIndexCheckpointBytesMax)) return {};
+  return change;
 }
 
 }  // namespace
@@ -141,11 +197,29 @@ Result<IndexCheckpoint> load_index_checkpoint(FileSystem& files) {
   if (size > kIndexCheckpointBytesMax) return make_error_code(StorageErrc::corrupt);
   Bytes bytes(size);
   TRY_DO((*file)->read(0, bytes));
-  return decode_index_checkpoint(bytes);
+  TRY(IndexCheckpoint checkpoint, decode_index_checkpoint(bytes));
+  for (ByteView rest = ByteView(bytes).subspan(checkpoint.base_bytes); !rest.empty();) {
+    Result<IndexCheckpoint> change = decode_index_checkpoint(rest);
+    if (change.has_error()) return checkpoint;  // a crash has torn it
+    rest = rest.subspan(change->base_bytes);
+    apply_checkpoint_change(*std::move(change), checkpoint);
+  }
+  checkpoint.file_bytes = size;
+  return checkpoint;
 }
 
-Result<void> store_index_checkpoint(FileSystem& files, const IndexCheckpoint& checkpoint) {
-  return replace_whole_file(files, kIndexCheckpointPath, IndexCheckpointEncoder().encode(checkpoint));
+Result<void> store_index_checkpoint(FileSystem& files, IndexCheckpoint& checkpoint, const IndexCheckpoint* previous) {
+  const Bytes change = previous != nullptr ? change_to_append(*previous, checkpoint) : Bytes();
+  if (previous != nullptr && !change.empty()) {
+    checkpoint.base_bytes = previous->base_bytes;
+    checkpoint.file_bytes = previous->file_bytes + change.size();
+    TRY(const auto file, files.open(kIndexCheckpointPath, {.mode = OpenMode::kWrite}));
+    TRY_DO(file->write(previous->file_bytes, change));
+    return file->sync();
+  }
+  const Bytes bytes = IndexCheckpointEncoder().encode(checkpoint);
+  checkpoint.base_bytes = checkpoint.file_bytes = bytes.size();
+  return replace_whole_file(files, kIndexCheckpointPath, bytes);
 }
 
 }  // namespace braid::storage

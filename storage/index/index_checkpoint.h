@@ -48,11 +48,17 @@ struct IndexCheckpoint {
   std::int64_t last_queue_id = 0;
   std::map<IndexedId, std::shared_ptr<const IndexedPartition>> partitions = {};
   std::vector<IndexFileInfo> files = {};  // oldest first
+  /// Of the file, once the checkpoint is loaded or stored: the size of its first part, and its whole size. The second
+  /// is 0 if the file ends with a torn change, after which nothing can be appended.
+  std::uint64_t base_bytes = 0;
+  std::uint64_t file_bytes = 0;
 };
 
 /// Returns an empty checkpoint if there is none. Fails with corrupt or an I/O error.
 Result<IndexCheckpoint> load_index_checkpoint(FileSystem& files);
-/// Replaces the checkpoint atomically and durably.
-Result<void> store_index_checkpoint(FileSystem& files, const IndexCheckpoint& checkpoint);
+/// Stores the checkpoint atomically and durably, and sets its sizes. If `previous` is what the file holds, only the
+/// difference may be written. It must be null after a failed call.
+Result<void> store_index_checkpoint(FileSystem& files, IndexCheckpoint& checkpoint,
+                                    const IndexCheckpoint* previous = nullptr);
 
 }  // namespace braid::storage

@@ -162,7 +162,7 @@ Result<void> IndexWriter::ensure_directory(std::string_view directory) {
   return protocol::ok();
 }
 
-Result<void> IndexWriter::commit(IndexCheckpoint& checkpoint) {
+Result<void> IndexWriter::commit(IndexCheckpoint& checkpoint, const IndexCheckpoint* previous) {
   expire_index_files(checkpoint);
   Result<void> stored = exchange_files();
   checkpoint.files = infos_;
@@ -171,7 +171,7 @@ Result<void> IndexWriter::commit(IndexCheckpoint& checkpoint) {
   if (stored.has_value() && deadlines_ != stored_deadlines_) stored = deadlines_.store(files_);
   if (stored.has_value()) {
     stored_deadlines_ = deadlines_;
-    stored = store_index_checkpoint(files_, checkpoint);
+    stored = store_index_checkpoint(files_, checkpoint, previous);
   }
   if (stored.has_value()) deadlines_.prune(checkpoint);
   // Also after a failure, because it may be a full disk. The old checkpoint then causes a rebuild at worst.

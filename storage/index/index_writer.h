@@ -39,8 +39,8 @@ class IndexWriter {
   /// Extends the indexes of `partition`, which must be discarded after an error. Returns the tag hash of each offset.
   Result<std::vector<std::int64_t>> add(const Input& input, IndexedPartition& partition);
   /// Fills in checkpoint.files, makes everything durable, and removes the files that are no longer needed. The records
-  /// that the checkpoint covers must be durable already.
-  Result<void> commit(IndexCheckpoint& checkpoint);
+  /// that the checkpoint covers must be durable already. `previous` is as for store_index_checkpoint().
+  Result<void> commit(IndexCheckpoint& checkpoint, const IndexCheckpoint* previous = nullptr);
 
   // -- Erasing keys. An entry does not name its topic, so an IndexFile is replaced by indexing its records again. Only
   // add_again() uses the disk.

@@ -171,7 +171,8 @@ TEST(IndexFormats, MatchTheDocuments) {
   ASSERT_TRUE(writer.sync());
   EXPECT_EQ(*files.open("file", {}).value()->size(), 420'000'040U);
   expect_documented(files, "file", "index_file.md");
-  ASSERT_TRUE(store_index_checkpoint(files, {.last_queue_id = 3}));
+  IndexCheckpoint checkpoint{.last_queue_id = 3};
+  ASSERT_TRUE(store_index_checkpoint(files, checkpoint));
   expect_documented(files, "index.checkpoint", "index_checkpoint.md");
   ASSERT_TRUE(Subject(files).index_up_to(40));
   expect_documented(files, "tags/1-0", "tag_queue.md");

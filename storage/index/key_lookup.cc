@@ -57,9 +57,10 @@ Candidates KeyMatches::candidates(QueueId queue, OffsetSpan span) const {
 Result<KeyMatches> look_up_key(FileSystem& files, const IndexCheckpoint& checkpoint, const KeyQuery& query,
                                const IndexGeometry& geometry) {
   KeyMatches matches;
-  for (const auto& [id, partition] : checkpoint.partitions) {
-    if (id.topic == query.topic && partition->keys_end)
-      matches.indexed_ends[id.queue] = std::min(*partition->keys_end, RecordAddress::kOffsetEnd);
+  for (auto next = checkpoint.partitions.lower_bound({query.topic, QueueId{0}});
+       next != checkpoint.partitions.end() && next->first.topic == query.topic; ++next) {
+    if (const auto& keys_end = next->second->keys_end)
+      matches.indexed_ends[next->first.queue] = std::min(*keys_end, RecordAddress::kOffsetEnd);
   }
   std::int64_t visits_left = kKeyChainEntriesMax;
   for (const IndexFileInfo& info : checkpoint.files) {

@@ -31,6 +31,10 @@ inline constexpr std::int64_t kKeyChainEntriesMax = 200'000;
 inline constexpr std::int64_t kIndexFileRollMsMin = std::int64_t{10} * 60 * 1000;
 inline constexpr std::size_t kIndexFilesRolledByTimeMax = 256;
 
+/// Changes are appended to an index checkpoint of at least this size, until they take half as much as it does. A
+/// smaller one costs no more to replace.
+inline constexpr std::uint64_t kIndexCheckpointAppendBytesMin = 4096;
+
 /// A larger index checkpoint is treated as corrupt. A partition needs about 100 bytes.
 inline constexpr std::uint64_t kIndexCheckpointBytesMax = std::uint64_t{1} << 30;
 
