@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "broker/indexing/limits.h"
 #include "broker/partition/epoch_end.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/stored_partitions.h"
@@ -31,6 +32,11 @@ std::uint32_t compaction_generation(const Partition& partition) {
   return tracked == nullptr || tracked->entry == nullptr ? 0 : tracked->entry->generation;
 }
 
+/// How much earlier than in the last idle pause a compaction may have happened that is noticed now.
+std::int64_t recheck_delay_ms(std::size_t entry_count) {
+  return static_cast<std::int64_t>(entry_count / kIndexRechecksPerPause) * kIndexIdlePause.count();
+}
+
 }  // namespace
 
 bool is_truncated(const Partition& partition, const IndexedPartition& state) {
@@ -50,7 +56,8 @@ IndexCatalog::IndexCatalog(PartitionRegistry& registry, storage::QueueTags* tags
                            const storage::IndexCheckpoint& checkpoint)
     : registry_(registry), tags_(tags), last_queue_id_(checkpoint.last_queue_id) {
   for (const auto& [id, state] : checkpoint.partitions) {
-    Entry& entry = entries_[id] = {state};
+    Entry& entry = entries_.try_emplace(id, marked_, id, state).first->second;
+    entry.mark();
     // Recovery loses the hashes at the end of a ConsumeQueue, and a rebuild those from its beginning.
     if (state->checksums)
       entry.suspects = {Offset{state->checksums->covered.end.value - 1}, state->checksums->covered.begin};
@@ -62,47 +69,111 @@ IndexCatalog::Entry* IndexCatalog::find(const Partition& partition) {
   return found == entries_.end() || is_truncated(partition, *found->second.state) ? nullptr : &found->second;
 }
 
-void IndexCatalog::configure(const MetadataImage& image) {
-  const auto before = std::exchange(wanted_, {});
-  for (const auto& view : image.views) {
-    if (!view->settings->view->uses_queues) continue;
-    for (const std::string& tag : view->settings->view->tags)
-      wanted_[image.stored_topic(*view).id].queue_hashes.insert(storage::tag_hash(tag));
+void IndexCatalog::configure(std::shared_ptr<const MetadataImage> image) {
+  if (image == image_) return;
+  const auto earlier = std::exchange(image_, std::move(image));
+  std::set<storage::TopicId> topics;
+  const auto add = [&](const TopicImage* before, const TopicImage* after) {
+    const TopicImage& topic = after != nullptr ? *after : *before;
+    topics.insert({topic.id, image_->stored_topic(topic).id});
+  };
+  if (earlier != nullptr) {
+    image_->by_id.for_each_change(earlier->by_id, add);
+  } else {
+    for (const auto& topic : image_->by_id) add(nullptr, topic.get());
+    for (const auto& entry : entries_) topics.insert(entry.first.topic);  // it may have been deleted meanwhile
   }
+  for (const storage::TopicId& topic : topics) configure_topic(topic);
+}
+
+std::optional<IndexCatalog::Wanted> IndexCatalog::wanted_by(const TopicImage* topic) const {
+  if (topic == nullptr) return std::nullopt;
+  const TopicSettings& settings = *topic->settings;
+  std::set<std::int64_t> queue_hashes;
+  for (const auto& dependent : image_->dependents_of(topic->name)) {
+    const auto& view = dependent->settings->view;
+    if (!view || !view->uses_queues) continue;
+    for (const std::string& tag : view->tags) queue_hashes.insert(storage::tag_hash(tag));
+  }
+  const bool has_hashes = tags_ != nullptr && !settings.tag_header.empty();
+  if (!settings.indexes_keys && !has_hashes && queue_hashes.empty()) return std::nullopt;
+  return Wanted{.partition_count = topic->partition_count,
+                .keys = settings.indexes_keys,
+                .erasure_ms = storage::erasure_ms(settings.cleaning),
+                .file_span_ms = settings.indexes_keys ? storage::shared_file_span_ms(settings.cleaning) : INT64_MAX,
+                .tag_header = settings.tag_header,
+                .queue_hashes = std::move(queue_hashes)};
+}
+
+void IndexCatalog::configure_topic(const storage::TopicId& topic) {
+  const std::optional<Wanted> wanted = wanted_by(image_->find(topic));
+  const auto known = wanted_.find(topic);
+  if (known != wanted_.end() && known->second == wanted) return;
+  Wanted before;
+  if (known != wanted_.end()) {
+    before = std::move(wanted_.extract(known).mapped());
+    file_spans_ms_.erase(file_spans_ms_.find(before.file_span_ms));
+  }
+  if (!wanted) return remove_entries(topic, before.erasure_ms);
+
+  wanted_.emplace(topic, *wanted);
+  file_spans_ms_.insert(wanted->file_span_ms);
+  if (wanted->keys) erasure_ms_max_ = std::max(erasure_ms_max_, wanted->erasure_ms);
+  if (before.keys && wanted->erasure_ms < before.erasure_ms)
+    losses_.deadline_ms_max = std::min(losses_.deadline_ms_max, deadline_ms(wanted->erasure_ms));
   const auto empty = std::make_shared<const IndexedPartition>();
-  file_span_ms_ = INT64_MAX;
-  for (const auto& topic : image.by_id) {
-    const TopicSettings& settings = *topic->settings;
-    const bool has_hashes = tags_ != nullptr && !settings.tag_header.empty();
-    if (!settings.indexes_keys && !has_hashes && !wanted_.contains(topic->id)) continue;
-    Wanted& wanted = wanted_[topic->id];
-    wanted.keys = settings.indexes_keys;
-    wanted.tag_header = settings.tag_header;
-    wanted.partition_count = topic->partition_count;
-    wanted.erasure_ms = storage::erasure_ms(settings.cleaning);
-    if (wanted.keys) file_span_ms_ = std::min(file_span_ms_, storage::shared_file_span_ms(settings.cleaning));
-    if (wanted.keys) erasure_ms_max_ = std::max(erasure_ms_max_, wanted.erasure_ms);
-    const auto old = before.find(topic->id);
-    if (old != before.end() && old->second == wanted) continue;
-    if (old != before.end() && old->second.keys && wanted.erasure_ms < old->second.erasure_ms)
-      losses_.deadline_ms_max = std::min(losses_.deadline_ms_max, deadline_ms(wanted.erasure_ms));
-    for (std::int32_t index = 0; index < topic->partition_count; ++index) {
-      Entry& entry = entries_.try_emplace({topic->id, storage::QueueId{index}}, Entry{empty}).first->second;
-      entry.outdated = true;
-    }
+  for (std::int32_t index = 0; index < wanted->partition_count; ++index) {
+    const IndexedId id{topic, storage::QueueId{index}};
+    Entry& entry = entries_.try_emplace(id, marked_, id, empty).first->second;
+    entry.outdated = true;
+    entry.mark();
   }
-  const auto is_wanted = [&](const auto& topic) { return wanted_.contains(topic.first); };
-  if (!before.empty() && std::ranges::all_of(before, is_wanted)) return;  // the first call checks the checkpoint's
-  for (auto& [id, entry] : entries_) {
-    const auto old = before.find(id.topic);  // missing if the topic was deleted while the broker was down
-    if (!wanted_.contains(id.topic)) note_loss(id, entry, old == before.end() ? 0 : old->second.erasure_ms);
-  }
-  if (std::erase_if(entries_, [&](const auto& entry) { return !wanted_.contains(entry.first.topic); }) > 0)
+}
+
+void IndexCatalog::remove_entries(const storage::TopicId& topic, std::int64_t erasure_ms) {
+  for (auto next = entries_.lower_bound({topic, storage::QueueId{0}});
+       next != entries_.end() && next->first.topic == topic; next = entries_.erase(next)) {
+    note_loss(next->first, next->second, erasure_ms);
+    marked_.erase(next->first);
+    changes_[next->first] = nullptr;
     changed_ = true;
+  }
+}
+
+void IndexCatalog::mark_replicas(const TopicChange& topic) {
+  if (topic.before == nullptr || topic.after == nullptr) return;
+  const storage::TopicId& id = topic.after->id;
+  if (topic.before != topic.after) {
+    for (const std::int32_t index : topic.after->partitions.changed_since(topic.before->partitions))
+      if (const auto found = entries_.find({id, storage::QueueId{index}}); found != entries_.end())
+        found->second.mark();
+    return;
+  }
+  for (auto next = entries_.lower_bound({id, storage::QueueId{0}}); next != entries_.end() && next->first.topic == id;
+       ++next)
+    if (!next->second.is_linked()) next->second.mark();
+}
+
+void IndexCatalog::mark_next_entries() {
+  auto next = entries_.upper_bound(last_rechecked_);
+  for (std::size_t left = std::min(entries_.size(), kIndexRechecksPerPause); left > 0; --left, ++next) {
+    if (next == entries_.end()) next = entries_.begin();
+    last_rechecked_ = next->first;
+    next->second.mark();
+  }
+}
+
+void IndexCatalog::unmark_if_done(Entry& entry, const Partition* partition) {
+  const IndexedPartition& state = *entry.state;
+  if (partition != nullptr && (state.ends().begin < partition->high_watermark() || !entry.replaced_keys.empty() ||
+                               (state.checksums && !entry.suspects.empty())))
+    return;
+  entry.is_marked = false;
+  marked_.erase(entry.id);
 }
 
 const Partition* IndexCatalog::refresh(const IndexedId& id, Entry& entry) {
-  const Partition* const partition = registry_.find(id.topic, id.queue.value);
+  Partition* const partition = registry_.find(id.topic, id.queue.value);
   const Wanted& wanted = wanted_.at(id.topic);
   if (partition == nullptr) {
     entry.replaced_keys = {};
@@ -113,6 +184,7 @@ const Partition* IndexCatalog::refresh(const IndexedId& id, Entry& entry) {
     }
     return nullptr;
   }
+  if (!entry.is_linked()) partition->follow(entry);
   const IndexedPartition& old = *entry.state;
   const Offset start = partition->view().start;
   const Offset hashes_start = tags_ == nullptr ? start : queue_tags_of(*partition)->offsets(id.topic, id.queue).begin;
@@ -121,7 +193,8 @@ const Partition* IndexCatalog::refresh(const IndexedId& id, Entry& entry) {
   const storage::LeaderEpoch epoch = indexed_epoch(*partition, truncated ? start : old.ends().end);
   const std::uint32_t generation = compaction_generation(*partition);
   if (std::exchange(entry.generation, generation) != generation && partition->view().compacted_end > start)
-    note_loss(id, entry, wanted.erasure_ms, partition->view().compacted_end);
+    note_loss(id, entry, std::max<std::int64_t>(wanted.erasure_ms - recheck_delay_ms(entries_.size()), 0),
+              partition->view().compacted_end);
   if (start > old.start) note_loss(id, entry, wanted.erasure_ms, start);
   if (truncated || !wanted.keys) note_loss(id, entry, wanted.erasure_ms);
   entry.replaced_keys.begin = std::max(entry.replaced_keys.begin, start);
@@ -169,7 +242,9 @@ void IndexCatalog::note_loss(const IndexedId& id, Entry& entry, std::int64_t era
 
 void IndexCatalog::update(Entry& entry, IndexedPartition state) {
   entry.state = std::make_shared<const IndexedPartition>(std::move(state));
+  changes_[entry.id] = entry.state;
   changed_ = true;
+  entry.mark();
 }
 
 void IndexCatalog::forget_keys() {
@@ -181,18 +256,16 @@ void IndexCatalog::forget_keys() {
   }
 }
 
-storage::IndexCheckpoint IndexCatalog::take_checkpoint() {
-  storage::IndexCheckpoint checkpoint{last_queue_id_};
-  for (const auto& [id, entry] : entries_) checkpoint.partitions.emplace(id, entry.state);
+void IndexCatalog::checkpoint_stored() {
+  changes_.clear();
   changed_ = false;
-  return checkpoint;
 }
 
 std::size_t IndexCatalog::backlog() const {
   std::size_t offsets = 0;
-  for (const auto& [id, entry] : entries_) {
+  for (const IndexedId& id : marked_) {
     if (const Partition* const partition = registry_.find(id.topic, id.queue.value))
-      offsets += storage::OffsetSpan{entry.state->ends().begin, partition->high_watermark()}.size();
+      offsets += storage::OffsetSpan{entries_.at(id).state->ends().begin, partition->high_watermark()}.size();
   }
   return offsets;
 }

@@ -4,12 +4,14 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "broker/metadata/image.h"
+#include "broker/metadata/metadata_change.h"
 #include "broker/partition/partition_registry.h"
 #include "storage/index/index_checkpoint.h"
 #include "storage/index/key_deadlines.h"
@@ -18,10 +20,27 @@
 namespace braid::broker {
 
 /// Which partitions are indexed, and how far. It follows topic configurations, log starts and truncations, and does no
-/// I/O. Belongs to the lane.
+/// I/O. Only the *marked* entries need a look: an entry is marked when it or its partition changes. Belongs to the
+/// lane.
 class IndexCatalog {
  public:
-  struct Entry {
+  using Ids = std::set<storage::IndexedId>;
+  /// The latest state of each partition that has changed. It is null if the partition is no longer indexed.
+  using Changes = std::map<storage::IndexedId, std::shared_ptr<const storage::IndexedPartition>>;
+
+  struct Entry final : Follower {
+    Entry(Ids& marks, const storage::IndexedId& own_id, std::shared_ptr<const storage::IndexedPartition> initial)
+        : marked(marks), id(own_id), state(std::move(initial)) {}
+
+    void mark() {
+      if (!std::exchange(is_marked, true)) marked.insert(id);
+    }
+    void partition_changed(std::size_t /*bytes*/) override { mark(); }
+    void partition_removed() override { mark(); }
+
+    Ids& marked;
+    const storage::IndexedId id;
+    bool is_marked = false;
     std::shared_ptr<const storage::IndexedPartition> state;  // replaced, never changed: readers share it
     std::vector<storage::Offset> suspects = {};              // pages of tag hashes to verify
     bool queues_corrupt = false;
@@ -38,10 +57,19 @@ class IndexCatalog {
   /// Null unless the partition has indexes that agree with its log.
   Entry* find(const Partition& partition);
 
-  /// Adds and removes entries. It visits only the partitions of topics whose indexes or size have changed.
-  void configure(const MetadataImage& image);
+  /// Adds and removes entries. Except in the first call, it visits only the topics that have changed.
+  void configure(std::shared_ptr<const MetadataImage> image);
   /// Adapts the entry to its partition, which it returns. Null while that is being created or deleted.
   const Partition* refresh(const storage::IndexedId& id, Entry& entry);
+
+  const Ids& marked() const { return marked_; }
+  /// Marks the entries of replicas that this broker may just have opened.
+  void mark_replicas(const TopicChange& topic);
+  /// Marks the next kIndexRechecksPerPause entries, in turn. Call it once in each kIndexIdlePause.
+  void mark_next_entries();
+  /// Unmarks a refreshed entry, unless it has work left. `partition` is the result of refresh().
+  void unmark_if_done(Entry& entry, const Partition* partition);
+
   void update(Entry& entry, storage::IndexedPartition state);
   /// Makes all keys be indexed again.
   void forget_keys();
@@ -49,14 +77,16 @@ class IndexCatalog {
   /// The indexed records that have stopped being served since the last call.
   storage::KeyLosses take_losses() { return std::exchange(losses_, {}); }
   /// How long an IndexFile may be written to, so that retention empties it before it has to be replaced.
-  std::int64_t file_span_ms() const { return file_span_ms_; }
+  std::int64_t file_span_ms() const { return file_spans_ms_.empty() ? INT64_MAX : *file_spans_ms_.begin(); }
   /// The latest deadline that a loss could get now. A later one was set while the clock was ahead.
   std::int64_t deadline_ms_max() const { return deadline_ms(erasure_ms_max_); }
 
-  /// Whether there is a change since the last take_checkpoint().
+  /// Whether there is a change since the last checkpoint_stored().
   bool changed() const { return changed_; }
   void mark_changed() { changed_ = true; }
-  storage::IndexCheckpoint take_checkpoint();
+  const Changes& changes() const { return changes_; }
+  std::int64_t last_queue_id() const { return last_queue_id_; }
+  void checkpoint_stored();
   /// The number of offsets that are not indexed yet.
   std::size_t backlog() const;
 
@@ -65,11 +95,16 @@ class IndexCatalog {
     std::int32_t partition_count = 0;
     bool keys = false;
     std::int64_t erasure_ms = 0;
+    std::int64_t file_span_ms = INT64_MAX;
     std::string tag_header;
     std::set<std::int64_t> queue_hashes;
     bool operator==(const Wanted&) const = default;
   };
 
+  /// Nothing if the topic has no index, or does not exist.
+  std::optional<Wanted> wanted_by(const TopicImage* topic) const;
+  void configure_topic(const storage::TopicId& topic);
+  void remove_entries(const storage::TopicId& topic, std::int64_t erasure_ms);
   void apply(const Wanted& wanted, storage::IndexedPartition& state);
   std::int64_t deadline_ms(std::int64_t erasure_ms) const;
   /// Records below `end` are no longer served. Without `end`, all of the partition's entries are obsolete.
@@ -78,12 +113,16 @@ class IndexCatalog {
 
   PartitionRegistry& registry_;
   storage::QueueTags* const tags_;
+  std::shared_ptr<const MetadataImage> image_;
   std::map<storage::TopicId, Wanted> wanted_;
+  Ids marked_;
+  storage::IndexedId last_rechecked_;
+  Changes changes_;
   std::map<storage::IndexedId, Entry> entries_;
   std::int64_t last_queue_id_;
   storage::KeyLosses losses_;
-  std::int64_t file_span_ms_ = INT64_MAX;
-  std::int64_t erasure_ms_max_ = 0;  // of all topics whose keys have been indexed since the start
+  std::multiset<std::int64_t> file_spans_ms_;  // of wanted_
+  std::int64_t erasure_ms_max_ = 0;            // of all topics whose keys have been indexed since the start
   bool changed_ = false;
 };
 

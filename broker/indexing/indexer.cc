@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -18,13 +19,23 @@ namespace braid::broker {
 
 class Indexer::Commit final : public IndexTask {
  public:
-  explicit Commit(Indexer& indexer) : indexer_(indexer), checkpoint_(indexer.catalog_->take_checkpoint()) {
+  explicit Commit(Indexer& indexer) : indexer_(indexer) {
     indexer.writer_->note_losses(indexer.catalog_->take_losses());
   }
 
-  protocol::Result<void> run() override { return indexer_.writer_->commit(checkpoint_); }
+  // The checkpoint is put together here, because copying it would hold up the lane.
+  protocol::Result<void> run() override {
+    checkpoint_ = {indexer_.catalog_->last_queue_id(), indexer_.stored_->partitions};
+    for (const auto& [id, state] : indexer_.catalog_->changes()) {
+      checkpoint_.partitions[id] = state;
+      if (state == nullptr) checkpoint_.partitions.erase(id);
+    }
+    return indexer_.writer_->commit(checkpoint_, indexer_.has_failed_commit_ ? nullptr : indexer_.stored_.get());
+  }
   void finish() override {
-    indexer_.committed_ = std::make_shared<const storage::IndexCheckpoint>(std::move(checkpoint_));
+    indexer_.committed_ = indexer_.stored_ = std::make_shared<const storage::IndexCheckpoint>(std::move(checkpoint_));
+    indexer_.has_failed_commit_ = false;
+    indexer_.catalog_->checkpoint_stored();
   }
 
  private:
@@ -41,7 +52,7 @@ void Indexer::start(storage::FileSystem& directory, storage::QueueTags* tags) {
         {{"error", loaded.error().message()}});
     loaded = storage::IndexCheckpoint{};
   }
-  committed_ = std::make_shared<const storage::IndexCheckpoint>(*std::move(loaded));
+  committed_ = stored_ = std::make_shared<const storage::IndexCheckpoint>(*std::move(loaded));
   catalog_.emplace(registry_, tags, *committed_);
   if (is_lost) catalog_->mark_changed();
   writer_.emplace(directory, lane_.clock(), committed_->files);
@@ -59,6 +70,9 @@ void Indexer::start(storage::FileSystem& directory, storage::QueueTags* tags) {
   writer_->restore(*std::move(deadlines));
   if (storage::check_index_files(directory, *committed_).has_error()) corrupt_ = committed_;
   committed_at_ = lane_.clock().now();
+  metadata_.listen([this](const MetadataChange& change) {
+    for (const TopicChange& topic : change.topics) catalog_->mark_replicas(topic);
+  });
   step();
 }
 
@@ -72,7 +86,7 @@ void Indexer::stop() {
   }
   if (task_ == nullptr) {
     follow_changes();
-    task_ = next_partition_task();
+    task_ = next_partition_task(SIZE_MAX);
   }
   const protocol::Instant deadline = lane_.clock().now() + kIndexShutdownMax;
   while (task_ != nullptr) {
@@ -82,7 +96,7 @@ void Indexer::stop() {
     }
     finish_task();
     follow_changes();
-    if (lane_.clock().now() < deadline) task_ = next_partition_task();
+    if (lane_.clock().now() < deadline) task_ = next_partition_task(SIZE_MAX);
   }
 }
 
@@ -97,9 +111,15 @@ void Indexer::step() {
   if (lane_.failed()) return;
   follow_changes();
   advance_replacement();
-  task_ = commit_is_due() ? next_commit() : next_partition_task();
+  const protocol::Instant now = lane_.clock().now();
+  if (now >= rechecked_at_ + kIndexIdlePause) {
+    rechecked_at_ = now;
+    catalog_->mark_next_entries();
+  }
+  task_ = commit_is_due() ? next_commit() : next_partition_task(kIndexVisitsPerTurnMax);
   if (task_ == nullptr) {
-    const bool is_busy = !awaited_sync_.empty() || lane_.clock().now() - worked_at_ < kIndexIdlePause;
+    const bool is_busy = !awaited_sync_.empty() || now - worked_at_ < kIndexIdlePause ||
+                         catalog_->marked().size() >= kIndexVisitsPerTurnMax;
     timer_.expires_after(is_busy ? kIndexBusyPause : kIndexIdlePause);
     timer_.on_expiry([this] { step(); });
     return;
@@ -122,7 +142,9 @@ void Indexer::run_task() {
   thread_->run([this] {
     outcome_ = task_->run();
     post_to(lane_.loop(), [this] {
+      auto previous = stored_;
       finish_task();
+      if (previous != stored_) thread_->run([replaced = std::move(previous)] {});  // frees it off the lane
       step();
     });
   });
@@ -140,7 +162,7 @@ void Indexer::finish_task() {
   const auto is = [&](storage::StorageErrc code) { return outcome.error() == make_error_code(code); };
   const bool is_transient = is(stale_read) || is(offset_out_of_range) || is(not_yet);
   if (entry == nullptr) {
-    catalog_->mark_changed();
+    has_failed_commit_ = true;
     committed_at_ += kIndexRetryPause;
   } else {
     entry->retry_at = now + (is_transient ? kIndexIdlePause : kIndexRetryPause);
@@ -154,10 +176,8 @@ void Indexer::finish_task() {
 }
 
 void Indexer::follow_changes() {
-  if (auto image = metadata_.image(); image != image_) {
-    image_ = std::move(image);
-    catalog_->configure(*image_);
-  }
+  image_ = metadata_.image();
+  catalog_->configure(image_);
   if (const auto reported = std::exchange(corrupt_, nullptr); reported != nullptr && reported == committed_) {
     log(LogLevel::kWarning, "index", "an IndexFile is missing or corrupt; rebuilding the key index");
     committed_ = nullptr;
@@ -178,10 +198,11 @@ void Indexer::advance_replacement() {
       const auto entry = entries.find(id);
       if (entry == entries.end() || !entry->second.state->keys_end) continue;
       entry->second.replaced_keys = {span.begin, std::min(span.end, *entry->second.state->keys_end)};
+      entry->second.mark();
     }
   }
-  const auto is_done = [](const auto& each) { return each.second.replaced_keys.empty(); };
-  if (!writer_->awaits_records() || !std::ranges::all_of(entries, is_done)) return;
+  const auto is_done = [&](const storage::IndexedId& id) { return entries.at(id).replaced_keys.empty(); };
+  if (!writer_->awaits_records() || !std::ranges::all_of(catalog_->marked(), is_done)) return;
   writer_->complete_replacement();
   catalog_->mark_changed();
 }
@@ -211,20 +232,21 @@ std::unique_ptr<IndexTask> Indexer::next_commit() {
   return std::make_unique<Commit>(*this);
 }
 
-std::unique_ptr<IndexTask> Indexer::next_partition_task() {
-  auto& entries = catalog_->entries();
+std::unique_ptr<IndexTask> Indexer::next_partition_task(std::size_t visits_max) {
+  const IndexCatalog::Ids& marked = catalog_->marked();
   const protocol::Instant now = lane_.clock().now();
-  auto next = entries.upper_bound(cursor_);
-  for (std::size_t left = entries.size(); left > 0; --left, ++next) {
-    if (next == entries.end()) next = entries.begin();
-    auto& [id, entry] = *next;
-    const Partition* const partition = catalog_->refresh(id, entry);
-    if (partition == nullptr || now < entry.retry_at) continue;
-    if (auto task = next_index_task({queue_tags_of(*partition), *writer_, *catalog_, id, entry}, *partition)) {
-      cursor_ = id;
-      task_entry_ = &entry;
-      return task;
+  for (std::size_t left = std::min(marked.size(), visits_max); left > 0; --left) {
+    const auto next = marked.upper_bound(cursor_);
+    cursor_ = next != marked.end() ? *next : *marked.begin();
+    IndexCatalog::Entry& entry = catalog_->entries().at(cursor_);
+    const Partition* const partition = catalog_->refresh(cursor_, entry);
+    if (partition != nullptr && now >= entry.retry_at) {
+      if (auto task = next_index_task({queue_tags_of(*partition), *writer_, *catalog_, cursor_, entry}, *partition)) {
+        task_entry_ = &entry;
+        return task;
+      }
     }
+    catalog_->unmark_if_done(entry, partition);
   }
   return nullptr;
 }

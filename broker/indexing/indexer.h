@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -55,7 +56,8 @@ class Indexer {
   void advance_replacement();
   bool commit_is_due() const;
   std::unique_ptr<IndexTask> next_commit();
-  std::unique_ptr<IndexTask> next_partition_task();
+  /// Looks at up to `visits_max` marked partitions.
+  std::unique_ptr<IndexTask> next_partition_task(std::size_t visits_max);
 
   PartitionRegistry& registry_;
   LaneServices& lane_ = registry_.lane();
@@ -64,13 +66,16 @@ class Indexer {
   storage::FileSystem* files_ = nullptr;
   std::shared_ptr<const MetadataImage> image_;
   std::optional<IndexCatalog> catalog_;
-  std::shared_ptr<const storage::IndexCheckpoint> committed_;
+  std::shared_ptr<const storage::IndexCheckpoint> stored_;     // the catalog's changes are relative to it
+  bool has_failed_commit_ = false;                             // the file may then hold something else
+  std::shared_ptr<const storage::IndexCheckpoint> committed_;  // the same, or null while the keys are rebuilt
   std::shared_ptr<const storage::IndexCheckpoint> corrupt_;
   storage::IndexedId cursor_;                       // partitions take turns
   IndexCatalog::Entry* task_entry_ = nullptr;       // null during a commit
   std::vector<storage::LogPosition> awaited_sync_;  // by store; the next commit waits for them
   protocol::Instant worked_at_;
   protocol::Instant committed_at_;
+  protocol::Instant rechecked_at_;
   LogRate error_rate_;
 
   // These belong to the indexer's thread while a task runs.

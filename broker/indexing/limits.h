@@ -10,10 +10,16 @@ namespace braid::broker {
 inline constexpr std::int64_t kIndexStepBytes = 2 << 20;
 inline constexpr std::int64_t kIndexStepOffsetsMax = 65'536;
 
-/// The indexer polls, so appends do not pay for waking it. The short pause finds new records still in memory.
+/// An append only marks its partition, so it does not pay for waking the indexer. The short pause finds new records
+/// still in memory.
 inline constexpr std::chrono::milliseconds kIndexBusyPause{20};
 inline constexpr std::chrono::milliseconds kIndexIdlePause{250};
 inline constexpr std::chrono::seconds kIndexRetryPause{5};
+/// Nothing announces a compaction or a converted queue, so this many unmarked partitions are checked in each idle
+/// pause.
+inline constexpr std::size_t kIndexRechecksPerPause = 256;
+/// The marked partitions that the indexer looks at in one turn of the lane.
+inline constexpr std::size_t kIndexVisitsPerTurnMax = 2048;
 
 /// Intervals between index checkpoints under load and when idle. One may write the 20 MB of an IndexFile's slots.
 inline constexpr std::chrono::seconds kIndexBusyCommitInterval{5};

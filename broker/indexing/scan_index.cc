@@ -94,6 +94,7 @@ void ScanIndex::report_corruption(const Partition& scanned) {
   const auto queue_error = std::exchange(queue_error_, {});
   IndexCatalog::Entry* const entry = wrong_hashes || queue_error ? indexer_.find(scanned) : nullptr;
   if (entry == nullptr) return;
+  entry->mark();
   if (wrong_hashes && entry->suspects.empty()) entry->suspects.push_back(*wrong_hashes);
   if (queue_error && !std::exchange(entry->queues_corrupt, true)) {
     log(LogLevel::kWarning, "index", "cannot read a tag queue; rebuilding it",
