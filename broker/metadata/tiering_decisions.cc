@@ -41,6 +41,10 @@ void TieringDecision::set_state(const TopicImage& topic, RemotePartition state) 
   topics_[topic.id].insert_or_assign(index, std::move(state));
 }
 
+void TieringDecision::begin_generation(const TopicImage& topic) {
+  if (topics_.try_emplace(topic.id).second) bytes_ += recorded_bytes({});
+}
+
 void TieringDecision::register_writer(WriterId writer) {
   if (change_.store.id.unset()) change_.store = {random_uuid()};
   if (image_.tiering->writers.find(writer) != nullptr) return;

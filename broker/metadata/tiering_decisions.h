@@ -21,8 +21,8 @@ class TieringDecision {
   RemotePartition state(const TopicImage& topic, std::int32_t index) const;
   /// Both give the topic a generation if it has none.
   void set_state(const TopicImage& topic, RemotePartition state);
-  void begin_generation(const TopicImage& topic) { static_cast<void>(topics_[topic.id]); }
-  /// About the size of the partition states so far.
+  void begin_generation(const TopicImage& topic);
+  /// About the size of the generations and partition states so far.
   std::size_t bytes() const { return bytes_; }
 
   /// Makes `writer` this broker's, retires its earlier ones, and gives the store an id if it has none.

@@ -60,13 +60,16 @@ std::vector<std::pair<storage::TopicId, std::int32_t>> close_logs_below_remote_e
   for (const auto& [before, after] : change.topics) {
     const RemoteTopic* const remote = after != nullptr ? after->settings->remote.get() : nullptr;
     if (remote == nullptr || before == nullptr || before->settings->remote.get() == remote) continue;
-    for (const auto& state : remote->partitions) {
-      Partition* const partition = registry.find(after->id, state->index);
-      if (partition == nullptr || !must_restart_at_remote_end(partition->view(), *state)) continue;
+    const auto close_if_behind = [&, id = after->id](const RemotePartition* /*old*/, const RemotePartition* state) {
+      Partition* const partition = state != nullptr ? registry.find(id, state->index) : nullptr;
+      if (partition == nullptr || !must_restart_at_remote_end(partition->view(), *state)) return;
       partition->store().producer_keeper().keep_below(*partition, partition->view().end);
       registry.close(*partition);
-      closed.emplace_back(after->id, state->index);
-    }
+      closed.emplace_back(id, state->index);
+    };
+    const RemoteTopic* const earlier = before->settings->remote.get();
+    remote->partitions.for_each_change(earlier != nullptr ? earlier->partitions : RemoteTopic().partitions,
+                                       close_if_behind);
   }
   return closed;
 }

@@ -8,7 +8,8 @@ namespace braid::broker {
 /// Partitions are checked this often, or less often if there are so many that idle ones would cost noticeable time.
 inline constexpr std::int64_t kTieringTickMs = 1000;
 inline constexpr std::int64_t kScannedPartitionsPerMs = 2;
-/// The metadata history is bounded by a count of appends, so a broker commits its uploads together.
+/// The metadata history is bounded by a count of appends, so a broker commits its uploads together, in as few
+/// decisions as they fit into.
 inline constexpr std::int64_t kTieringCommitIntervalMsMax = 10'000;
 /// A decision must fit into a quarter of the smallest log file, and far below etcd's request limit.
 inline constexpr std::size_t kTieringCommitBytesMax = std::size_t{192} << 10;

@@ -8,6 +8,7 @@
 #include "broker/logging/log.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/runtime/pacer.h"
+#include "broker/runtime/spawn.h"
 #include "broker/tiering/rules/limits.h"
 #include "broker/tiering/service/limits.h"
 #include "broker/tiering/service/spanning_markers.h"
@@ -83,11 +84,18 @@ void TieredPartitions::metadata_changed(const MetadataChange& change) {
     if (const auto found = topics_.find(before->id); has_ended && found != topics_.end())
       for (Pointer& tiered : found->second.partitions) retire(tiered);
     if (after == nullptr || after->settings->remote == before->settings->remote) continue;
-    for (std::int32_t index = 0; index < after->partition_count; ++index) {
-      if (remote_or_default(*before->settings, index).start == remote_or_default(*after->settings, index).start)
-        continue;
-      if (Partition* const partition = context_.registry.find(after->id, index)) partition->changed();
+    const auto announce_start = [this, id = after->id](std::int32_t index) {
+      if (Partition* const partition = context_.registry.find(id, index)) partition->changed();
+    };
+    if (has_ended) {
+      for (const auto& state : before->settings->remote->partitions) announce_start(state->index);
     }
+    if (after->settings->remote == nullptr) continue;
+    after->settings->remote->partitions.for_each_change(
+        before->settings->remote->partitions, [&](const RemotePartition* old, const RemotePartition* state) {
+          if (state != nullptr && state->start != (old != nullptr ? old->start : storage::Offset{0}))
+            announce_start(state->index);
+        });
   }
 }
 
@@ -130,12 +138,22 @@ boost::asio::awaitable<void> TieredPartitions::run() {
       context_.health.forget(StoreActivity::kDelete);
     if (hosted > 0 || !abandoned_.empty() || updates_.running > 0) {
       const std::int64_t interval_ms = std::max(kTieringTickMs, hosted / kScannedPartitionsPerMs);
-      co_await delay(std::chrono::milliseconds(std::min(context_.config().task_interval_ms, interval_ms)));
+      co_await pause(std::min(context_.config().task_interval_ms, interval_ms));
       continue;
     }
     image_ = nullptr;
     static_cast<void>(co_await work_.wait());
   }
+}
+
+boost::asio::awaitable<void> TieredPartitions::pause(std::int64_t interval_ms) {
+  for (; interval_ms > kTieringTickMs; interval_ms -= kTieringTickMs) {
+    co_await delay(std::chrono::milliseconds(kTieringTickMs));
+    if (context_.lane.clock().now() < commit_at_ || to_commit_.empty()) continue;
+    co_await commit();
+    image_ = co_await context_.durable_image();  // queued tasks must plan with the committed states
+  }
+  co_await delay(std::chrono::milliseconds(interval_ms));
 }
 
 void TieredPartitions::decide(TieringDecision& decision, TieredPartition& tiered) const {
@@ -159,6 +177,15 @@ boost::asio::awaitable<void> TieredPartitions::commit() {
   commit_at_ = context_.lane.clock().now() + std::chrono::milliseconds(interval_ms);
   std::vector<Pointer> waiting(to_commit_.begin(), to_commit_.end());
   std::ranges::stable_sort(waiting, {}, [](const Pointer& each) { return each->waits_for_commit_since; });
+  std::span<const Pointer> rest = waiting;
+  bool is_committed = co_await commit_some(rest);
+  while (is_committed && !rest.empty()) {
+    co_await yield_to(context_.lane.loop());
+    is_committed = co_await commit_some(rest);
+  }
+}
+
+boost::asio::awaitable<bool> TieredPartitions::commit_some(std::span<const Pointer>& waiting) {
   const auto abandoned = std::exchange(abandoned_, {});
   std::vector<std::pair<Pointer, bool>> decided;  // with whether its task was part of the decision
   const std::function<void(TieringDecision&)> decide_all = [&](TieringDecision& decision) {
@@ -170,13 +197,18 @@ boost::asio::awaitable<void> TieredPartitions::commit() {
     }
   };
   const protocol::Result<void> committed = co_await context_.commit(decide_all);
-  if (committed.has_error()) co_return abandoned_.insert(abandoned.begin(), abandoned.end());
+  if (committed.has_error()) {
+    abandoned_.insert(abandoned.begin(), abandoned.end());
+    co_return false;
+  }
+  waiting = waiting.subspan(decided.size());
   for (const auto& [tiered, had_task] : decided) {
     if (tiered->partition == nullptr) continue;
     to_commit_.erase(tiered);
     tiered->suspects.clear();
     if (had_task) finish_commit(*tiered);
   }
+  co_return true;
 }
 
 void TieredPartitions::finish_commit(TieredPartition& tiered) {
@@ -212,14 +244,15 @@ boost::asio::awaitable<std::int64_t> TieredPartitions::scan() {
   if (image == nullptr) co_return 0;
   image_ = image;
   sample_disks();
+  Pacer pacer;
   for (auto next = topics_.begin(); next != topics_.end();) {
+    if (pacer.due()) co_await pacer.yield();
     const TopicImage* const topic = image->find(next->first);
     const bool is_tiered = topic != nullptr && topic->settings->tiering != nullptr;
     if (!is_tiered) std::ranges::for_each(next->second.partitions, [this](Pointer& each) { retire(each); });
     next = is_tiered ? std::next(next) : topics_.erase(next);
   }
   std::int64_t hosted = 0;
-  Pacer pacer;
   for (const auto& topic : image->tiered) {
     Topic& known = topics_[topic->id];
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {

@@ -2,11 +2,13 @@
 
 #include <boost/asio/awaitable.hpp>
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <map>
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <vector>
 
 #include "broker/runtime/trigger.h"
@@ -57,7 +59,11 @@ class TieredPartitions final : private LeadershipListener {
   void retire(Pointer& tiered);
 
   boost::asio::awaitable<void> run();
+  /// Waits for the next round, and commits what finishes meanwhile.
+  boost::asio::awaitable<void> pause(std::int64_t interval_ms);
   boost::asio::awaitable<void> commit();
+  /// Commits the first of `waiting` that fit into one decision, and removes them. Returns false after a failure.
+  boost::asio::awaitable<bool> commit_some(std::span<const Pointer>& waiting);
   void decide(TieringDecision& decision, TieredPartition& tiered) const;
   void finish_commit(TieredPartition& tiered);
   /// Returns how many tiered partitions this broker hosts.
