@@ -26,7 +26,7 @@ inline constexpr std::size_t kTopicsInPrintedCommandMax = 50;
 /// A report has this many warnings, and as many problems. Further ones are counted.
 inline constexpr std::size_t kRemoteReportLinesMax = 1000;
 
-/// A verification waits this often, and this long, for the brokers to save a topic in the catalog.
+/// A verification waits this often, and at least this long, for the brokers to save a topic in the catalog.
 inline constexpr int kCatalogPollsMax = 50;
 inline constexpr std::int64_t kCatalogPollMs = 100;
 /// An upload that followed the saving of a catalog can seem this much older, by another broker's clock.

@@ -16,6 +16,7 @@
 #include "broker/tiering/admin/limits.h"
 #include "broker/tiering/admin/restore.h"
 #include "broker/tiering/admin/verification.h"
+#include "broker/tiering/catalog/limits.h"
 #include "broker/tiering/service/isolating_store.h"
 #include "broker/tiering/store/retrying_store.h"
 #include "storage/errors.h"
@@ -182,7 +183,10 @@ class RemoteAdmin::RunningJob {
     const auto wall_ms = [&clock] { return clock.wall_now().milliseconds; };
     int polls = 0;
     const auto pause = [&] {
-      return ++polls <= kCatalogPollsMax && control.sleep(std::chrono::milliseconds(kCatalogPollMs));
+      const auto image = cluster.image();
+      const auto topic_count = static_cast<std::int64_t>(image.has_value() ? (*image)->by_id.size() : 0);
+      const std::int64_t pause_ms = kCatalogPollMs + topic_count * kCatalogDelayMsPerTopic / kCatalogPollsMax;
+      return ++polls <= kCatalogPollsMax && control.sleep(std::chrono::milliseconds(pause_ms));
     };
     result = run_remote_job({request, store.retrying, cluster, progress, std::move(cluster_id), random_uuid, wall_ms,
                              kRemoteJobThreads, other ? &other->retrying : nullptr, pause});

@@ -54,11 +54,14 @@ Outcome<> check_own_catalog(const RemoteJob& job, RemoteReport& report) {
   Catalog catalog;
   std::vector<std::string> missing;
   StoreIdentity identity;
+  TRY(const auto at_start, job.cluster.image());
   do {
     TRY(const auto image, job.cluster.image());
     TRY(catalog, load_catalog_of(*image, job));
     identity = image->tiering->store;
     missing = topics_missing_from(catalog, *image, job);
+    // Otherwise a cluster that keeps creating topics could never pass.
+    std::erase_if(missing, [&](const std::string& name) { return at_start->find(name) == nullptr; });
   } while (!missing.empty() && job.pause());
   if (catalog.store != nullptr) add_uncovered_topics(catalog, report);
   std::vector<std::string> findings = catalog.unreadable_offsets;

@@ -35,6 +35,25 @@ bool saves_extended_catalog(const MetadataImage& image) {
   return all_brokers_support(image, FeatureLevel::kRelocation);
 }
 
+/// The generation that holds the topic's records, or null.
+const RemoteTopic* stored_generation(const MetadataImage& image, const MetadataImage::TopicPointer& topic) {
+  return topic != nullptr ? image.stored_topic(*topic).settings->remote.get() : nullptr;
+}
+
+/// Whether the change alters how the catalog describes objects in the bucket.
+bool changes_restorable_topic(const MetadataChange& change, const TopicChange& topic) {
+  const RemoteTopic* const before = stored_generation(change.before, topic.before);
+  const RemoteTopic* const after = stored_generation(change.after, topic.after);
+  if (before == nullptr || after == nullptr) return before != after;
+  bool differs = before->generation != after->generation || topic.before->configs != topic.after->configs ||
+                 topic.before->partition_count != topic.after->partition_count;
+  const auto has_upload = [](const RemotePartition* state) { return state != nullptr && !state->manifest.empty(); };
+  after->partitions.for_each_change(before->partitions, [&](const RemotePartition* old, const RemotePartition* state) {
+    differs = differs || has_upload(old) != has_upload(state);
+  });
+  return differs;
+}
+
 void add_untiered_topics(const MetadataImage& image, SavedTopics& saved) {
   for (const auto& topic : image.by_name) {
     if (is_in_catalog(image, *topic) || is_internal_topic(topic->name)) continue;
@@ -43,9 +62,8 @@ void add_untiered_topics(const MetadataImage& image, SavedTopics& saved) {
   }
 }
 
-SavedTopics topics_to_save(const MetadataImage& image, const MetadataState& state) {
-  SavedTopics saved{state.cluster_id(), producer_id_floor(state.next_producer_id()),
-                    topic_config_defaults(*image.broker)};
+void add_catalog_topics(const MetadataImage& image, SavedTopics& saved) {
+  saved.defaults = topic_config_defaults(*image.broker);
   if (!all_brokers_support(image, FeatureLevel::kRelocation)) saved.defaults.erase("commitlog.relocate");
   for (const auto* const index : {&image.tiered, &image.views}) {
     for (const auto& topic : *index) {
@@ -59,7 +77,6 @@ SavedTopics topics_to_save(const MetadataImage& image, const MetadataState& stat
         if (!partition->manifest.empty()) saved.topics.back().uploaded_partitions.push_back(partition->index);
     }
   }
-  return saved;
 }
 
 std::vector<SavedGroup> groups_to_save(const MetadataImage& image, const DurableGroups& durable) {
@@ -153,8 +170,14 @@ void CatalogSaver::metadata_changed(const MetadataChange& change) {
   const bool has_other_duty = saves_topics(change.before) != saves_topics(change.after) ||
                               saves_extended_catalog(change.before) != saves_extended_catalog(change.after);
   if (has_other_store || has_other_duty) saved_.clear();
-  if (has_other_store || has_other_duty || !change.topics.empty() || change.before.broker != change.after.broker)
+  if (has_other_store || has_other_duty || !have_same_topic_defaults(*change.before.broker, *change.after.broker) ||
+      std::ranges::any_of(change.topics,
+                          [&](const TopicChange& each) { return changes_restorable_topic(change, each); }))
     topics_may_differ_ = true;
+  if (!change.topics.empty() && !other_changes_due_) {
+    const auto topic_count = static_cast<std::int64_t>(change.after.by_id.size());
+    other_changes_due_ = context_.lane.clock().now() + std::chrono::milliseconds(topic_count * kCatalogDelayMsPerTopic);
+  }
   if (has_other_store) work_.fire();
 }
 
@@ -175,12 +198,23 @@ boost::asio::awaitable<void> CatalogSaver::run() {
   }
 }
 
+bool CatalogSaver::take_due_topics(protocol::Instant now) {
+  const std::int64_t floor = producer_id_floor(context_.metadata.state().next_producer_id());
+  const bool are_others_due = other_changes_due_ && (now >= *other_changes_due_ || floor != saved_producer_id_floor_);
+  if (!topics_may_differ_ && !are_others_due) return false;
+  topics_may_differ_ = false;
+  other_changes_due_.reset();
+  saved_producer_id_floor_ = floor;
+  return true;
+}
+
 boost::asio::awaitable<bool> CatalogSaver::save_changes() {
   const protocol::Instant now = context_.lane.clock().now();
-  if (topics_may_differ_) offsets_interval_ms_ = offsets_save_interval_ms(*context_.metadata.image());
+  const bool have_topics_changed = take_due_topics(now);
+  if (have_topics_changed) offsets_interval_ms_ = offsets_save_interval_ms(*context_.metadata.image());
   const std::chrono::milliseconds interval{std::max(offsets_interval_ms_, context_.config().task_interval_ms)};
   const bool are_offsets_due = now - interval >= offsets_saved_at_;
-  const bool are_topics_due = std::exchange(topics_may_differ_, false) && saves_topics(*context_.metadata.image());
+  const bool are_topics_due = have_topics_changed && saves_topics(*context_.metadata.image());
   const auto image = co_await context_.durable_image();
   if (image == nullptr) co_return false;
   Round round;
@@ -201,9 +235,20 @@ boost::asio::awaitable<bool> CatalogSaver::save_changes() {
 }
 
 boost::asio::awaitable<void> CatalogSaver::add_topics(const MetadataImage& image, Round& round) {
-  SavedTopics saved = topics_to_save(image, context_.metadata.state());
-  if (saves_extended_catalog(image)) add_untiered_topics(image, saved);
-  if (!add_section(kTopicsSection, 0, encode_saved_topics(saved), round) || !saves_extended_catalog(image)) co_return;
+  const MetadataState& state = context_.metadata.state();
+  const std::int64_t read_at_ms = context_.wall_ms();
+  SavedTopics saved{state.cluster_id(), producer_id_floor(state.next_producer_id())};
+  protocol::Bytes content;
+  TaskControl control;
+  const TieringContext::Work collect = [&] {
+    add_catalog_topics(image, saved);
+    if (saves_extended_catalog(image)) add_untiered_topics(image, saved);
+    content = encode_saved_topics(saved);
+  };
+  co_await context_.run(control, collect);
+  if (!add_section(kTopicsSection, 0, std::move(content), round)) co_return;
+  round.sections.back().upload.time_ms = read_at_ms;  // a restore looks for the topics that have later uploads
+  if (!saves_extended_catalog(image)) co_return;
   const bool is_committed = co_await commit_revision(image, round.fingerprints.at(kTopicsSection));
   if (!is_committed) {
     round.postpone_last_section();
@@ -211,7 +256,10 @@ boost::asio::awaitable<void> CatalogSaver::add_topics(const MetadataImage& image
     co_return;
   }
   saved.revision = revision_;
-  round.sections.back().content = encode_saved_topics(saved);
+  const TieringContext::Work encode = [&] {
+    round.sections.back().content = encode_saved_topics(std::exchange(saved, {}));
+  };
+  co_await context_.run(control, encode);
   CatalogSection copy = round.sections.back();
   copy.is_checkpoint = true;
   round.sections.insert(round.sections.begin(), std::move(copy));

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -47,6 +48,8 @@ class CatalogSaver {
   };
 
   boost::asio::awaitable<void> run();
+  /// Whether the topics should be compared with the catalog now. It forgets their changes if so.
+  bool take_due_topics(protocol::Instant now);
   /// Returns false after a failure.
   boost::asio::awaitable<bool> save_changes();
   boost::asio::awaitable<void> add_topics(const MetadataImage& image, Round& round);
@@ -70,9 +73,11 @@ class CatalogSaver {
   std::map<std::int32_t, std::weak_ptr<CoordinatorLog>> logs_;  // of the sections in checkpoints_
   protocol::Instant log_ends_at_;                               // the next attempt after a failure
   std::map<std::int32_t, Fingerprint> saved_;
-  std::int64_t revision_ = 0;   // the last that this process has committed
-  Fingerprint revised_topics_;  // which it stands for
-  bool topics_may_differ_ = true;
+  std::int64_t revision_ = 0;                           // the last that this process has committed
+  Fingerprint revised_topics_;                          // which it stands for
+  bool topics_may_differ_ = true;                       // in what a restore of the bucket's objects needs
+  std::optional<protocol::Instant> other_changes_due_;  // when the other changes of topics are saved
+  std::int64_t saved_producer_id_floor_ = 0;
   std::int64_t offsets_interval_ms_ = 0;
   protocol::Instant offsets_saved_at_ = protocol::Instant::min();
 };
