@@ -43,6 +43,15 @@ Outcome<TopicMetadata> to_metadata(const protocol::MetadataResponseTopic& topic)
   return metadata;
 }
 
+Outcome<TopicMetadata> to_usable_metadata(const protocol::MetadataResponseTopic& found, IfMissing if_missing) {
+  const std::string name(found.name.value_or(""));
+  if (found.error_code == ErrorCode::kUnknownTopicOrPartition)
+    return Failure{"topic " + name + " does not exist", if_missing != IfMissing::kFail, found.error_code};
+  TRY_DO(require_no_error("describe topic " + name, found.error_code));
+  if (found.partitions.empty()) return Failure{"topic " + name + " has no partitions yet", true};
+  return to_metadata(found);
+}
+
 }  // namespace
 
 Outcome<> Cluster::connect(std::span<const Address> bootstrap, const Deadline& deadline) {
@@ -166,19 +175,23 @@ Outcome<Connection*> Cluster::broker(std::int32_t id, const Deadline& deadline) 
 }
 
 Outcome<TopicMetadata> Cluster::topic(const std::string& name, IfMissing if_missing, const Deadline& deadline) {
+  TRY(auto found, topics({&name, 1}, if_missing, deadline));
+  return std::move(found.at(name));
+}
+
+Outcome<ResultsByName<TopicMetadata>> Cluster::topics(Names names, IfMissing if_missing, const Deadline& deadline) {
   TRY(Connection* const live, any_broker(deadline));
-  const protocol::MetadataRequestTopic wanted{.name = name};
-  const protocol::MetadataRequest request{.topics = std::span(&wanted, 1),
+  std::vector<protocol::MetadataRequestTopic> wanted;
+  for (const std::string& name : names) wanted.push_back({.name = name});
+  const protocol::MetadataRequest request{.topics = wanted,
                                           .allow_auto_topic_creation = if_missing == IfMissing::kCreate};
   TRY(const auto response, live->call<protocol::MetadataResponse>(request, deadline.within(kRequestSecondsMax)));
   TRY_DO(note_brokers(response));
-  if (response.topics.size() != 1) return Failure{"a Metadata response lacks the topic " + name};
-  const protocol::MetadataResponseTopic& found = response.topics.front();
-  if (found.error_code == ErrorCode::kUnknownTopicOrPartition)
-    return Failure{"topic " + name + " does not exist", if_missing != IfMissing::kFail, found.error_code};
-  TRY_DO(require_no_error("describe topic " + name, found.error_code));
-  if (found.partitions.empty()) return Failure{"topic " + name + " has no partitions yet", true};
-  return to_metadata(found);
+  ResultsByName<TopicMetadata> results;
+  for (const auto& found : response.topics)
+    results.emplace(found.name.value_or(""), to_usable_metadata(found, if_missing));
+  complete_results(names, {}, results);
+  return results;
 }
 
 Outcome<std::vector<TopicMetadata>> Cluster::all_topics(const Deadline& deadline) {

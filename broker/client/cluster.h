@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -12,6 +13,7 @@
 #include <vector>
 
 #include "broker/client/connection.h"
+#include "broker/client/results_by_name.h"
 #include "broker/client/topic_metadata.h"
 
 namespace braid::client {
@@ -54,6 +56,31 @@ class Cluster {
     return *std::move(last);
   }
 
+  /// Like retry(), for many topics or groups at once. `attempt(names, results)` gets the distinct names that have no
+  /// final result yet, and adds theirs. If it fails, that is the result of those that it has not added.
+  template <class T, class Attempt>
+  ResultsByName<T> retry_each(Names names, const Deadline& deadline, const Attempt& attempt) {
+    ResultsByName<T> results;
+    const std::set<std::string> distinct(names.begin(), names.end());
+    std::vector<std::string> left(distinct.begin(), distinct.end());
+    if (left.empty()) return results;
+    const Outcome<> ended = repeat(deadline, [&]() -> Outcome<> {
+      ResultsByName<T> round;
+      const Outcome<> attempted = attempt(Names(left), round);
+      complete_results(left, attempted, round);
+      Outcome<> retriable;
+      std::erase_if(left, [&](const std::string& name) {
+        const Outcome<T>& result = round.at(name);
+        if (result.has_value() || !result.error().retriable) return results.insert(round.extract(name)).inserted;
+        if (retriable.has_value()) retriable = result.error();
+        return false;
+      });
+      return retriable;
+    });
+    complete_results(left, ended, results);
+    return results;
+  }
+
   /// A broker that has just responded. It also updates the list of brokers.
   Outcome<Connection*> any_broker(const Deadline& deadline);
   /// The controller, or another broker if the controller does not respond.
@@ -63,6 +90,8 @@ class Cluster {
   Outcome<Connection*> connection_to(const Address& address, const Deadline& deadline);
 
   Outcome<TopicMetadata> topic(const std::string& name, IfMissing if_missing, const Deadline& deadline);
+  /// The same for many topics, with one request.
+  Outcome<ResultsByName<TopicMetadata>> topics(Names names, IfMissing if_missing, const Deadline& deadline);
   /// The topics that the client may describe, sorted by name.
   Outcome<std::vector<TopicMetadata>> all_topics(const Deadline& deadline);
 
@@ -72,6 +101,8 @@ class Cluster {
   const Address& current_address() const { return current_; }
   Outcome<Address> address_of(std::int32_t id) const;
   bool has_several_brokers() const { return brokers_.size() > 1; }
+  /// Another broker, with the security settings of the current one.
+  Address address_like_current(std::string_view host, std::int32_t port) const;
 
  private:
   static Outcome<> repeat(const Deadline& deadline, const std::function<Outcome<>()>& attempt);
@@ -80,7 +111,6 @@ class Cluster {
   template <class MetadataResponse>  // which this header does not include
   Outcome<> note_brokers(const MetadataResponse& response);
   Outcome<> require_reachable_broker(const Deadline& deadline);
-  Address address_like_current(std::string_view host, std::int32_t port) const;
 
   const ClusterOptions options_;
   std::vector<Address> bootstrap_;

@@ -103,6 +103,11 @@ Outcome<std::vector<std::string>> list_config_resources_on(Connection& broker, C
 
 Outcome<> alter_configs(Cluster& cluster, ConfigResourceType type, const std::string& name, const ConfigEdits& edits,
                         bool validate_only, const Deadline& deadline) {
+  return alter_configs(cluster, type, Names(&name, 1), edits, validate_only, deadline).at(name);
+}
+
+ResultsByName<> alter_configs(Cluster& cluster, ConfigResourceType type, Names names, const ConfigEdits& edits,
+                              bool validate_only, const Deadline& deadline) {
   using Request = protocol::IncrementalAlterConfigsRequest;
   constexpr std::int8_t kSetOperation = 0;
   constexpr std::int8_t kDeleteOperation = 1;
@@ -110,14 +115,18 @@ Outcome<> alter_configs(Cluster& cluster, ConfigResourceType type, const std::st
   configs.reserve(edits.size());
   for (const auto& [key, value] : edits)
     configs.push_back({key, value ? kSetOperation : kDeleteOperation, std::optional<std::string_view>(value)});
-  const Request::AlterConfigsResource resource{static_cast<std::int8_t>(type), name, configs};
-  const Request request{.resources = {&resource, 1}, .validate_only = validate_only};
-  const std::optional<std::int32_t> id = config_broker_of(type, name);
-  return cluster.retry(deadline, [&]() -> Outcome<> {
+  return cluster.retry_each<void>(names, deadline, [&](Names left, ResultsByName<>& results) -> Outcome<> {
+    std::vector<Request::AlterConfigsResource> resources;
+    for (const std::string& name : left) resources.push_back({static_cast<std::int8_t>(type), name, configs});
+    const Request request{.resources = resources, .validate_only = validate_only};
+    const std::optional<std::int32_t> id = config_broker_of(type, left.front());
     TRY(Connection* const controller, cluster.controller(deadline));
     TRY(Connection* const owner, id ? cluster.broker(*id, deadline) : Outcome<Connection*>(controller));
     TRY(const auto response, send_change<protocol::IncrementalAlterConfigsResponse>(*owner, request, deadline));
-    return require_one_changed("configure " + config_resource_text(type, name), response.responses);
+    for (const auto& each : response.responses)
+      results.emplace(each.resource_name,
+                      require_changed("configure " + config_resource_text(type, each.resource_name), each));
+    return {};
   });
 }
 

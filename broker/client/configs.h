@@ -66,5 +66,8 @@ Outcome<std::vector<std::string>> list_config_resources_on(Connection& broker, C
 /// Applies all edits or none, and retries as changes.h describes.
 Outcome<> alter_configs(Cluster& cluster, ConfigResourceType type, const std::string& name, const ConfigEdits& edits,
                         bool validate_only, const Deadline& deadline);
+/// The same edits for each of several resources, with one request. Only one of them may belong to a broker.
+ResultsByName<> alter_configs(Cluster& cluster, ConfigResourceType type, Names names, const ConfigEdits& edits,
+                              bool validate_only, const Deadline& deadline);
 
 }  // namespace braid::client

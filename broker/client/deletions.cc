@@ -85,42 +85,50 @@ PartitionResults delete_records(Cluster& cluster, const std::string& topic, cons
   return results;
 }
 
-PartitionResults delete_committed_offsets(Cluster& cluster, const std::string& group, const std::string& topic,
-                                          const std::vector<std::int32_t>& partitions, const Deadline& deadline) {
+std::map<std::string, PartitionResults> delete_committed_offsets(Cluster& cluster, const std::string& group,
+                                                                 const TopicPartitions& wanted,
+                                                                 const Deadline& deadline) {
   using Request = protocol::OffsetDeleteRequest;
-  std::vector<Request::Partition> listed;
-  listed.reserve(partitions.size());
-  for (const std::int32_t index : partitions) listed.push_back({index});
-  const Request::Topic wanted{topic, listed};
-  const Request request{group, {&wanted, 1}};
-  const std::string action = fmt::format("delete the offsets of group {} in {}", group, topic);
-  PartitionResults results;
+  std::vector<std::vector<Request::Partition>> partitions;
+  partitions.reserve(wanted.size());
+  std::vector<Request::Topic> topics;
+  for (const auto& [topic, indexes] : wanted) {
+    auto& listed = partitions.emplace_back();
+    for (const std::int32_t index : indexes) listed.push_back({index});
+    topics.push_back({topic, listed});
+  }
+  const Request request{group, topics};
+  const std::string action = "delete the offsets of group " + group;
+  std::map<std::string, PartitionResults> results;
   const Outcome<> ended = cluster.retry(deadline, [&]() -> Outcome<> {
     TRY(Connection* const coordinator, cluster.coordinator(KeyType::kGroup, group, deadline));
     TRY(const auto response,
         coordinator->call<protocol::OffsetDeleteResponse>(request, deadline.within(kRequestSecondsMax)));
     TRY_DO(require_no_error(action, response.error_code, deletion_advice(response.error_code)));
-    for (const auto& of_topic : response.topics)
-      for (const auto& result : of_topic.partitions)
-        results[result.partition_index] =
-            require_no_error(action, result.error_code, deletion_advice(result.error_code));
+    for (const auto& topic : response.topics)
+      for (const auto& result : topic.partitions)
+        results[std::string(topic.name)][result.partition_index] = require_no_error(
+            fmt::format("{} in {}", action, topic.name), result.error_code, deletion_advice(result.error_code));
     return {};
   });
-  fail_unsettled(partitions, ended, results);
+  for (const auto& [topic, indexes] : wanted) fail_unsettled(indexes, ended, results[topic]);
   return results;
 }
 
-Outcome<> delete_share_offsets(Cluster& cluster, const std::string& group, const std::string& topic,
-                               const Deadline& deadline) {
-  const protocol::DeleteShareGroupOffsetsRequest::Topic wanted{topic};
-  const protocol::DeleteShareGroupOffsetsRequest request{group, {&wanted, 1}};
-  const std::string action = fmt::format("delete the offsets of group {} in {}", group, topic);
-  return cluster.retry(deadline, [&]() -> Outcome<> {
+ResultsByName<> delete_share_offsets(Cluster& cluster, const std::string& group, Names topics,
+                                     const Deadline& deadline) {
+  using Request = protocol::DeleteShareGroupOffsetsRequest;
+  const std::string action = "delete the offsets of group " + group;
+  return cluster.retry_each<void>(topics, deadline, [&](Names left, ResultsByName<>& results) -> Outcome<> {
+    std::vector<Request::Topic> wanted;
+    for (const std::string& topic : left) wanted.push_back({topic});
     TRY(Connection* const coordinator, cluster.coordinator(KeyType::kGroup, group, deadline));
-    TRY(const auto response,
-        coordinator->call<protocol::DeleteShareGroupOffsetsResponse>(request, deadline.within(kRequestSecondsMax)));
+    TRY(const auto response, coordinator->call<protocol::DeleteShareGroupOffsetsResponse>(
+                                 Request{group, wanted}, deadline.within(kRequestSecondsMax)));
     TRY_DO(require_no_error(action, response.error_code, response.error_message));
-    return require_one_changed(action, response.responses);
+    for (const auto& each : response.responses)
+      results.emplace(each.topic_name, require_changed(fmt::format("{} in {}", action, each.topic_name), each));
+    return {};
   });
 }
 

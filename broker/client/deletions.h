@@ -20,12 +20,13 @@ using PartitionResults = std::map<std::int32_t, Outcome<>>;
 PartitionResults delete_records(Cluster& cluster, const std::string& topic, const PartitionOffsets& offsets,
                                 const Deadline& deadline);
 
-/// The coordinator refuses while a member of the group subscribes to the topic.
-PartitionResults delete_committed_offsets(Cluster& cluster, const std::string& group, const std::string& topic,
-                                          const std::vector<std::int32_t>& partitions, const Deadline& deadline);
+/// Has a result for every partition. The coordinator refuses while a member of the group subscribes to the topic.
+std::map<std::string, PartitionResults> delete_committed_offsets(Cluster& cluster, const std::string& group,
+                                                                 const TopicPartitions& wanted,
+                                                                 const Deadline& deadline);
 
-/// Deletes a share group's start offsets and delivery state in a whole topic. Fails while the group has members.
-Outcome<> delete_share_offsets(Cluster& cluster, const std::string& group, const std::string& topic,
-                               const Deadline& deadline);
+/// Deletes a share group's start offsets and delivery state in whole topics. Fails while the group has members.
+ResultsByName<> delete_share_offsets(Cluster& cluster, const std::string& group, Names topics,
+                                     const Deadline& deadline);
 
 }  // namespace braid::client

@@ -16,6 +16,7 @@ struct GroupCommit {
   std::int64_t offset = -1;
   std::string metadata = {};
   protocol::ErrorCode error = protocol::ErrorCode::kNone;
+  std::int64_t lag = -1;  // only of a share group, if the broker knows it
 };
 using GroupCommits = Outcome<std::vector<GroupCommit>>;
 
@@ -30,5 +31,9 @@ struct GroupToFetch {
 /// With `require_stable`, a commit that an open transaction may replace has the error UNSTABLE_OFFSET_COMMIT.
 std::vector<GroupCommits> fetch_group_commits(Cluster& cluster, std::span<const GroupToFetch> groups,
                                               bool require_stable, const Deadline& deadline);
+
+/// The same with retries until the deadline. The error of a partition is that of its group.
+ResultsByName<std::vector<GroupCommit>> load_group_commits(Cluster& cluster, std::span<const GroupToFetch> groups,
+                                                           const Deadline& deadline);
 
 }  // namespace braid::client

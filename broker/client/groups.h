@@ -42,6 +42,9 @@ struct GroupDescription {
 /// Describes a group of any type. None if it does not exist.
 Outcome<std::optional<GroupDescription>> describe_group(Cluster& cluster, const std::string& group,
                                                         const Deadline& deadline);
+/// The same for many groups, with one round trip for each coordinator and type of group.
+ResultsByName<std::optional<GroupDescription>> describe_groups(Cluster& cluster, Names groups,
+                                                               const Deadline& deadline);
 
 /// Offsets by topic and partition.
 using GroupOffsets = std::map<std::string, PartitionOffsets>;
@@ -54,6 +57,6 @@ Outcome<> commit_offsets(Cluster& cluster, const std::string& group, std::span<c
 /// Fails if the group has members.
 Outcome<> require_inactive(Cluster& cluster, const std::string& group, const Deadline& deadline);
 
-Outcome<> delete_group(Cluster& cluster, const std::string& group, const Deadline& deadline);
+ResultsByName<> delete_groups(Cluster& cluster, Names groups, const Deadline& deadline);
 
 }  // namespace braid::client

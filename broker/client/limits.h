@@ -34,6 +34,11 @@ inline constexpr std::size_t kBatchContentBytesMax = 256 << 20;
 inline constexpr std::size_t kProducerBufferBytes = 512 << 10;
 /// The groups in one request about many. It keeps each response small.
 inline constexpr std::size_t kGroupsPerRequest = 100;
+/// Kafka creates at most 10,000 partitions in one request. The client does not know the broker's default count.
+inline constexpr std::int64_t kNewPartitionsPerRequest = 10'000;
+inline constexpr std::int64_t kAssumedDefaultPartitions = 50;
+/// The decoded form of a response about many groups takes up to this many times the size of its frame.
+inline constexpr std::size_t kDecodedBytesPerResponseByte = 5;
 /// The longest string that every version of the protocol can carry.
 inline constexpr std::size_t kStringBytesMax = 32'767;
 

@@ -29,6 +29,16 @@ Outcome<PartitionOffsets> list_offsets(Cluster& cluster, const std::string& topi
                                        std::span<const std::int32_t> partitions, const OffsetQuery& query,
                                        const Deadline& deadline);
 
+/// The same for many topics, with one request to each leader.
+ResultsByName<PartitionOffsets> list_offsets(Cluster& cluster, const TopicPartitions& wanted, const OffsetQuery& query,
+                                             const Deadline& deadline);
+/// One attempt of that, for those of the wanted topics that `metadata` covers.
+ResultsByName<PartitionOffsets> list_offsets_once(Cluster& cluster, const ResultsByName<TopicMetadata>& metadata,
+                                                  const TopicPartitions& wanted, const OffsetQuery& query,
+                                                  const Deadline& deadline);
+/// All partitions of the topics that were found.
+TopicPartitions all_partitions_of(const ResultsByName<TopicMetadata>& topics);
+
 /// One ListOffsets request to the leader of `partitions`. Adds all of them to `found`, or fails.
 Outcome<> list_offsets_on(Connection& leader, const std::string& topic, std::span<const std::int32_t> partitions,
                           const OffsetQuery& query, PartitionOffsets& found, const Deadline& deadline);

@@ -12,7 +12,8 @@
 namespace braid::client {
 
 // Topic administration. Each function retries until its deadline, but never repeats a change that the cluster may have
-// applied: if the response is lost, the failure says so.
+// applied: if the response is lost, the failure says so. Those that take many names send one request for all of them
+// to each broker that is concerned, and return a result for each name.
 
 using Settings = std::map<std::string, std::string>;
 
@@ -24,10 +25,15 @@ struct NewTopic {
   Settings configs = {};
 };
 Outcome<> create_topic(Cluster& cluster, const NewTopic& topic, const Deadline& deadline);
+/// Creates topics that are like `model` except for their names.
+ResultsByName<> create_topics(Cluster& cluster, Names names, const NewTopic& model, const Deadline& deadline);
 
-/// Waits until every live broker knows at least this many partitions of a topic, and their leaders serve them.
-Outcome<TopicMetadata> await_topic(Cluster& cluster, const std::string& name, std::int32_t partitions_min,
-                                   const Deadline& deadline);
+/// A topic that does not exist fails with UNKNOWN_TOPIC_OR_PARTITION.
+ResultsByName<TopicMetadata> find_topics(Cluster& cluster, Names names, const Deadline& deadline);
+
+/// Waits until every live broker knows at least this many partitions of each topic, and their leaders serve them.
+ResultsByName<TopicMetadata> await_topics(Cluster& cluster, Names names, std::int32_t partitions_min,
+                                          const Deadline& deadline);
 
 struct TopicChange {
   std::optional<std::int32_t> partitions = {};  // the new total
@@ -36,11 +42,11 @@ struct TopicChange {
 };
 /// If the broker rejects either the partition count or a key, nothing changes.
 Outcome<> alter_topic(Cluster& cluster, const std::string& name, const TopicChange& change, const Deadline& deadline);
+ResultsByName<> alter_topics(Cluster& cluster, Names names, const TopicChange& change, const Deadline& deadline);
 
-/// Deletes topics with one request, and returns the result of each, in order. The value of a success is the broker's
-/// description of its effects on other topics, if there are any.
-Outcome<std::vector<Outcome<std::string>>> delete_topics(Cluster& cluster, std::span<const std::string> names,
-                                                         const Deadline& deadline);
+/// Returns the result of each topic, in order. The value of a success is the broker's description of its effects on
+/// other topics, if there are any.
+Outcome<std::vector<Outcome<std::string>>> delete_topics(Cluster& cluster, Names names, const Deadline& deadline);
 
 struct TopicConfig {
   std::optional<std::string> value = {};  // none if it is null or sensitive
@@ -55,5 +61,6 @@ Outcome<std::vector<Outcome<TopicConfigs>>> describe_topic_configs_on(Connection
                                                                       const Deadline& deadline);
 
 Outcome<TopicConfigs> describe_topic_configs(Cluster& cluster, const std::string& name, const Deadline& deadline);
+ResultsByName<TopicConfigs> describe_topic_configs(Cluster& cluster, Names names, const Deadline& deadline);
 
 }  // namespace braid::client

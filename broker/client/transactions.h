@@ -13,9 +13,6 @@ namespace braid::client {
 
 // Transaction administration, which needs Kafka 3.0. Each function retries until its deadline.
 
-/// Partition numbers by topic.
-using TopicPartitions = std::map<std::string, std::vector<std::int32_t>>;
-
 /// What a coordinator knows about a transactional id.
 struct TransactionDescription {
   std::string id = {};

@@ -1,5 +1,5 @@
 # `braid topic`, `braid group` and the help, checked against librdkafka (Debian's python3-confluent-kafka).
-foreach(name addresses commands defaults failures input lag schedule selection usage)
+foreach(name addresses batching commands defaults failures input lag schedule selection usage)
   braid_python_test(cli.${name} ${name}_test.py SYSTEM_PYTHON)
 endforeach()
 braid_python_test(cli.commands_in_a_cluster commands_test.py SYSTEM_PYTHON ENV BRAID_SERVER=cluster BRAID_LAYOUT=partition)

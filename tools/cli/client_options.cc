@@ -175,10 +175,6 @@ void describe_group_list(CLI::App& command, ListGroupsOptions& options) {
   command.add_flag("--no-lag", options.omits_lag, "leave out the lag, which takes a request for each topic");
 }
 
-void describe_one_group(CLI::App& /*command*/, std::string& /*group*/) {}
-
-std::string& group_name_in(std::string& group) { return group; }
-
 void add_reset_scope(CLI::App& command, ResetOffsetsOptions& options) {
   CLI::App& scope = *add_choice_group(command, "Partitions").require_option(1);
   add_topic_partitions(scope, options.topics);
@@ -304,14 +300,12 @@ void describe_remote_restore(CLI::App& command, RemoteRequest& request) {
 void add_topic_command(CLI::App& app, ClientCommand& chosen) {
   CLI::App& topic = *app.add_subcommand("topic", "manage topics and views, produce and consume");
   ClientSubcommands commands(topic, chosen);
-  commands.add_for_each("create", "create topics or views", describe_topic_create, run_topic_create,
-                        [](CreateTopicOptions& options) -> std::string& { return options.topic.name; });
+  commands.add_for_each("create", "create topics or views", describe_topic_create, run_topic_create);
   commands.add("list", "list the topics", describe_topic_list, run_topic_list, validate_topic_list);
   commands.add_for_each("describe", "show a topic's configuration, replicas and offsets", describe_topic_describe,
-                        run_topic_describe,
-                        [](DescribeTopicOptions& options) -> std::string& { return options.topic; });
+                        run_topic_describe);
   commands.add_for_each("alter", "change a topic's configuration, or add partitions", describe_topic_alter,
-                        run_topic_alter, [](AlterTopicOptions& options) -> std::string& { return options.topic; });
+                        run_topic_alter);
   commands.add("delete", "delete topics and their records", describe_topic_delete, run_topic_delete);
   commands.add("produce", "write each line of standard input as a record", describe_topic_produce, run_topic_produce);
   commands.add("consume", "print the records of topics or views", describe_topic_consume, run_topic_consume);
@@ -323,11 +317,9 @@ void add_group_command(CLI::App& app, ClientCommand& chosen) {
   CLI::App& group = *app.add_subcommand("group", "manage consumer groups and their offsets");
   ClientSubcommands commands(group, chosen);
   commands.add("list", "list the groups", describe_group_list, run_group_list);
-  commands.add_for_each("describe", "show a group's members, offsets and lag", describe_one_group, run_group_describe,
-                        group_name_in);
+  commands.add_for_each("describe", "show a group's members, offsets and lag", run_group_describe);
   commands.add("reset-offsets", "move the offsets of an inactive group", describe_group_reset, run_group_reset_offsets);
-  commands.add_for_each("delete", "delete inactive groups and their offsets", describe_one_group, run_group_delete,
-                        group_name_in);
+  commands.add_for_each("delete", "delete inactive groups and their offsets", run_group_delete);
   group.footer(kClientFooter);
 }
 

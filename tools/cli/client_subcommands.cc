@@ -115,8 +115,7 @@ ClientSubcommands::ClientSubcommands(CLI::App& parent, ClientCommand& chosen, Er
 }
 
 void ClientSubcommands::add_bound_for_each(const std::string& name, const std::string& help,
-                                           const std::function<void(CLI::App&)>& describe,
-                                           const std::function<Outcome<>(ClientSession&, const std::string&)>& run) {
+                                           const std::function<void(CLI::App&)>& describe, const RunBatch& run) {
   const auto names = std::make_shared<std::vector<std::string>>();
   const std::string what = parent_.get_name();
   add_bound(
@@ -127,7 +126,7 @@ void ClientSubcommands::add_bound_for_each(const std::string& name, const std::s
         describe(command);
       },
       [names, run](ClientSession& session) {
-        return run_for_each(session, *names, [&](const std::string& each) { return run(session, each); });
+        return run_in_batches(session, *names, [&](client::Names batch) { return run(session, batch); });
       },
       [names, what] { return what == "topic" ? check_topic_names(*names) : Outcome<>(); });
 }

@@ -93,6 +93,7 @@ CLI::Option* add_topic_partitions(CLI::App& command, std::vector<ResetOffsetsOpt
 class ClientSubcommands {
  public:
   enum class Errors { kOnStandardError, kAlsoInJson };
+  using RunBatch = std::function<std::vector<Outcome<>>(ClientSession&, client::Names)>;
 
   ClientSubcommands(CLI::App& parent, ClientCommand& chosen, Errors errors = Errors::kOnStandardError);
 
@@ -108,25 +109,23 @@ class ClientSubcommands {
         [parsed, validate] { return validate == nullptr ? Outcome<>() : validate(*parsed); });
   }
 
-  /// The same for a subcommand that takes the names of several topics or groups. `run` gets one name at a time, in the
-  /// member that `name_in` returns.
+  /// The same for a subcommand that takes the names of several topics or groups. `run` is a BatchCommand.
   template <class Options>
   void add_for_each(const std::string& name, const std::string& help, void (*describe)(CLI::App&, Options&),
-                    Outcome<> (*run)(ClientSession&, const Options&),
-                    std::type_identity_t<std::string& (*)(Options&)> name_in) {
+                    std::vector<Outcome<>> (*run)(ClientSession&, const Options&, client::Names)) {
     const auto parsed = std::make_shared<Options>();
     add_bound_for_each(
         name, help, [&](CLI::App& command) { describe(command, *parsed); },
-        [parsed, run, name_in](ClientSession& session, const std::string& each) {
-          name_in(*parsed) = each;
-          return run(session, *parsed);
-        });
+        [parsed, run](ClientSession& session, client::Names names) { return run(session, *parsed, names); });
+  }
+  /// For one without options of its own.
+  void add_for_each(const std::string& name, const std::string& help, const RunBatch& run) {
+    add_bound_for_each(name, help, [](CLI::App& /*command*/) {}, run);
   }
 
  private:
   void add_bound_for_each(const std::string& name, const std::string& help,
-                          const std::function<void(CLI::App&)>& describe,
-                          const std::function<Outcome<>(ClientSession&, const std::string&)>& run);
+                          const std::function<void(CLI::App&)>& describe, const RunBatch& run);
   void add_bound(const std::string& name, const std::string& help, const std::function<void(CLI::App&)>& describe,
                  const std::function<Outcome<>(ClientSession&)>& run, const std::function<Outcome<>()>& validate);
 

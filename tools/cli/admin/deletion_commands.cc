@@ -100,24 +100,26 @@ Outcome<OffsetScope> offset_scope(const DeleteOffsetsOptions& options, const cli
 }
 
 Outcome<client::GroupOffsets> stored_offsets(ClientSession& session, const std::string& group, bool is_share_group) {
-  if (!is_share_group) return client::committed_offsets(session.cluster, group, session.deadline());
-  TRY(const client::ShareOffsets offsets, client::share_offsets(session.cluster, group, session.deadline()));
-  return offsets.starts;
+  return is_share_group ? client::share_start_offsets(session.cluster, group, session.deadline())
+                        : client::committed_offsets(session.cluster, group, session.deadline());
 }
 
-void delete_planned_offsets(ClientSession& session, const client::GroupSummary& group, const std::string& topic,
-                            const PlannedPartitions& planned, ChangePlan& plan) {
+void delete_planned_offsets(ClientSession& session, const client::GroupSummary& group,
+                            const std::map<std::string, PlannedPartitions>& planned, ChangePlan& plan) {
+  if (planned.empty()) return;
   if (group.type == "share") {
-    const Outcome<> result = client::delete_share_offsets(session.cluster, group.id, topic, session.deadline());
-    for (const auto& [partition, item] : planned) plan.record(item, result);
+    const auto results =
+        client::delete_share_offsets(session.cluster, group.id, client::names_of(planned), session.deadline());
+    for (const auto& [topic, items] : planned)
+      for (const auto& [partition, item] : items) plan.record(item, results.at(topic));
     return;
   }
-  std::vector<std::int32_t> partitions;
-  partitions.reserve(planned.size());
-  for (const auto& [partition, item] : planned) partitions.push_back(partition);
-  const auto results =
-      client::delete_committed_offsets(session.cluster, group.id, topic, partitions, session.deadline());
-  for (const auto& [partition, item] : planned) plan.record(item, results.at(partition));
+  client::TopicPartitions wanted;
+  for (const auto& [topic, items] : planned)
+    for (const auto& [partition, item] : items) wanted[topic].push_back(partition);
+  const auto results = client::delete_committed_offsets(session.cluster, group.id, wanted, session.deadline());
+  for (const auto& [topic, items] : planned)
+    for (const auto& [partition, item] : items) plan.record(item, results.at(topic).at(partition));
 }
 
 }  // namespace
@@ -206,8 +208,7 @@ Outcome<> run_group_delete_offsets(ClientSession& session, const DeleteOffsetsOp
   if (!planned.empty())
     plan.warn(is_share_group ? "the delivery state goes too, and the group restarts at its share.auto.offset.reset"
                              : "without these offsets, the group's consumers restart at their auto.offset.reset");
-  if (plan.approve())
-    for (const auto& [topic, items] : planned) delete_planned_offsets(session, group->summary, topic, items, plan);
+  if (plan.approve()) delete_planned_offsets(session, group->summary, planned, plan);
   return plan.report({"group", "topic", "partition", "offset", "status"});
 }
 

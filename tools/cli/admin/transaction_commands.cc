@@ -87,8 +87,9 @@ bool coordinator_will_end(const client::OpenTransaction& open, const Transaction
 
 Outcome<client::TopicPartitions> transaction_scope(ClientSession& session, const TransactionCommandOptions& options) {
   client::TopicPartitions scope;
+  const auto named = find_named_topics(session, options.topics);
   for (const auto& wanted : options.topics) {
-    TRY(const client::TopicMetadata topic, session.find_topic(wanted.name));
+    TRY(const client::TopicMetadata topic, named.at(wanted.name));
     std::vector<std::int32_t>& partitions = scope[topic.name];
     for (const std::int32_t partition : wanted.partitions.value_or(topic.all_partitions())) {
       TRY_DO(topic.require_partition(partition));

@@ -61,6 +61,30 @@ json::object add_total_lag(const LagSum& lag, json::object& group) {
   return row;
 }
 
+Outcome<> report_group(ClientSession& session, const client::GroupDescription& found, const GroupProgress& progress) {
+  if (progress.failure) return *progress.failure;
+  const std::string& group = found.summary.id;
+  if (const std::int64_t count = progress.lag.unknown_partitions; count > 0)
+    session.note(fmt::format("warning: the lag of group {} is unknown on {} partition{}: {}", group, count,
+                             count == 1 ? "" : "s", progress.first_unknown));
+  const json::array offsets = lag_rows(progress);
+  json::array members;
+  for (const client::GroupMember& member : found.members) members.push_back(member_row(member));
+
+  json::object result = group_summary(found.summary);
+  result["assignor"] = found.assignor;
+  std::string text =
+      text_table(json::array(1, add_total_lag(progress.lag, result)), {"group", "type", "state", "assignor", "lag"});
+  if (!offsets.empty())
+    text.append("\n").append(
+        text_table(offsets, {"topic", "partition", "committed_offset", "end_offset", "lag", "member_id"}));
+  if (!members.empty())
+    text.append("\n").append(text_table(members, {"member_id", "instance_id", "client_id", "host", "partition_count"}));
+  result["offsets"] = offsets;
+  result["members"] = members;
+  return session.report(text, result);
+}
+
 }  // namespace
 
 Outcome<> run_group_list(ClientSession& session, const ListGroupsOptions& options) {
@@ -74,35 +98,31 @@ Outcome<> run_group_list(ClientSession& session, const ListGroupsOptions& option
   return session.report(text_table(shown, {"group", "type", "state", "lag"}), rows);
 }
 
-Outcome<> run_group_describe(ClientSession& session, const std::string& group) {
-  TRY(const auto found, client::describe_group(session.cluster, group, session.deadline()));
-  if (!found) return Failure{"group " + group + " does not exist"};
-  TRY(const GroupProgress progress, load_group_progress(session, *found));
-  if (const std::int64_t count = progress.lag.unknown_partitions; count > 0)
-    session.note(fmt::format("warning: the lag of group {} is unknown on {} partition{}: {}", group, count,
-                             count == 1 ? "" : "s", progress.first_unknown));
-  const json::array offsets = lag_rows(progress);
-  json::array members;
-  for (const client::GroupMember& member : found->members) members.push_back(member_row(member));
-
-  json::object result = group_summary(found->summary);
-  result["assignor"] = found->assignor;
-  std::string text =
-      text_table(json::array(1, add_total_lag(progress.lag, result)), {"group", "type", "state", "assignor", "lag"});
-  if (!offsets.empty())
-    text.append("\n").append(
-        text_table(offsets, {"topic", "partition", "committed_offset", "end_offset", "lag", "member_id"}));
-  if (!members.empty())
-    text.append("\n").append(text_table(members, {"member_id", "instance_id", "client_id", "host", "partition_count"}));
-  result["offsets"] = offsets;
-  result["members"] = members;
-  return session.report(text, result);
+std::vector<Outcome<>> run_group_describe(ClientSession& session, client::Names groups) {
+  const auto described = client::describe_groups(session.cluster, groups, session.deadline());
+  const GroupsProgress progress = load_group_progress(session, existing_groups(described));
+  std::vector<Outcome<>> outcomes;
+  for (const std::string& group : groups) {
+    const auto& found = described.at(group);
+    if (found.has_value() && *found) {
+      outcomes.push_back(report_group(session, **found, progress.at((*found)->summary.id)));
+    } else {
+      outcomes.emplace_back(found.has_error() ? found.error() : Failure{"group " + group + " does not exist"});
+    }
+  }
+  return outcomes;
 }
 
-Outcome<> run_group_delete(ClientSession& session, const std::string& group) {
-  TRY_DO(client::delete_group(session.cluster, group, session.deadline()));
-  return session.report("Deleted group " + protocol::printable(group) + ".\n",
-                        json::object{{"group", group}, {"deleted", true}});
+std::vector<Outcome<>> run_group_delete(ClientSession& session, client::Names groups) {
+  const client::ResultsByName<> deleted = client::delete_groups(session.cluster, groups, session.deadline());
+  std::vector<Outcome<>> outcomes;
+  for (const std::string& group : groups) {
+    outcomes.push_back(deleted.at(group).has_error()
+                           ? deleted.at(group)
+                           : session.report("Deleted group " + protocol::printable(group) + ".\n",
+                                            json::object{{"group", group}, {"deleted", true}}));
+  }
+  return outcomes;
 }
 
 }  // namespace braid::broker

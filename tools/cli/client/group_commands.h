@@ -1,6 +1,6 @@
 #pragma once
 
-#include <string>
+#include <vector>
 
 #include "tools/cli/client/session.h"
 
@@ -11,8 +11,8 @@ struct ListGroupsOptions {
 };
 Outcome<> run_group_list(ClientSession& session, const ListGroupsOptions& options);
 
-Outcome<> run_group_describe(ClientSession& session, const std::string& group);
+std::vector<Outcome<>> run_group_describe(ClientSession& session, client::Names groups);
 
-Outcome<> run_group_delete(ClientSession& session, const std::string& group);
+std::vector<Outcome<>> run_group_delete(ClientSession& session, client::Names groups);
 
 }  // namespace braid::broker

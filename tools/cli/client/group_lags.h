@@ -29,13 +29,20 @@ struct GroupProgress {
   std::map<std::string, std::map<std::int32_t, PartitionProgress>> topics;
   LagSum lag;
   std::string first_unknown;  // a partition whose lag is unknown, and why
+  /// Why its offsets, or those of one of its topics, could not be loaded. A topic that is deleted or hidden from this
+  /// user gets a warning instead.
+  std::optional<Failure> failure;
 };
+using GroupsProgress = std::map<std::string, GroupProgress>;  // by group id
 
-/// The result points into `description`. Topics that are deleted or hidden from this user get a warning.
-Outcome<GroupProgress> load_group_progress(ClientSession& session, const client::GroupDescription& description);
+/// The groups that were described and exist.
+std::vector<const client::GroupDescription*> existing_groups(
+    const client::ResultsByName<std::optional<client::GroupDescription>>& described);
 
-/// The lag of each group, in order. The offsets of a topic are requested once for all groups. After a failure, of which
-/// it warns, the lags that depend on it are unknown.
+/// Sends a few requests to each broker, however many groups and topics there are. The result points into the groups.
+GroupsProgress load_group_progress(ClientSession& session, const std::vector<const client::GroupDescription*>& groups);
+
+/// The lag of each group, in order. After a failure, of which it warns, the lags that depend on it are unknown.
 std::vector<LagSum> load_group_lags(ClientSession& session, const std::vector<client::GroupSummary>& groups);
 
 }  // namespace braid::broker

@@ -93,8 +93,12 @@ Outcome<> report_kafka_groups(ClientSession& session, const KafkaReportOptions& 
   if (options.all) {
     TRY(names, list_kafka_consumer_groups(session));
   }
-  for (const std::string& name : names) {
-    TRY(const auto group, client::describe_group(session.cluster, name, session.deadline()));
+  const std::vector<std::string> ordered(names.begin(), names.end());
+  const auto described = client::describe_groups(session.cluster, ordered, session.deadline());
+  const GroupsProgress loaded = load_group_progress(session, existing_groups(described));
+  for (const std::string& name : ordered) {
+    if (described.at(name).has_error()) return described.at(name).error();
+    const std::optional<client::GroupDescription>& group = *described.at(name);
     if (!group && options.all) continue;  // it was deleted just now
     if (!group || !is_kafka_consumer_group(group->summary)) {
       // Kafka's script exits with 0 here, which lets a loop wait for a group under `set -e`.
@@ -104,7 +108,8 @@ Outcome<> report_kafka_groups(ClientSession& session, const KafkaReportOptions& 
                       "org.apache.kafka.common.errors.GroupIdNotFoundException: Group {} {}.\n",
                       name, group ? "is not a consumer group" : "not found"));
     }
-    TRY(const GroupProgress progress, load_group_progress(session, *group));
+    const GroupProgress& progress = loaded.at(group->summary.id);
+    if (progress.failure) return *progress.failure;
     print_kafka_group_state(group->summary);
     TRY_DO(write_output(kafka_group_table(name, progress)));
   }

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/client/topics.h"
 #include "protocol/base/printable.h"
 #include "protocol/messages/32_describe_configs.h"
 #include "protocol/messages/46_list_partition_reassignments.h"
@@ -70,24 +71,45 @@ void add_kafka_partition(const std::string& name, const protocol::DescribeTopicP
       optional_ids(partition.eligible_leader_replicas), optional_ids(partition.last_known_elr));
 }
 
-Outcome<KafkaTopicText> load_kafka_topic(ClientSession& session, const std::string& name,
-                                         const KafkaReassignments& reassignments, const client::Deadline& deadline) {
+/// A response is a page of the partitions, and names the one at which the next page begins.
+Outcome<> load_kafka_topics(ClientSession& session, client::Names names, const KafkaReassignments& reassignments,
+                            client::ResultsByName<KafkaTopicText>& results, const client::Deadline& deadline) {
   using Request = protocol::DescribeTopicPartitionsRequest;
   TRY(client::Connection* const broker, session.cluster.any_broker(deadline));
-  const Request::TopicRequest wanted{name};
-  Request request{.topics = {&wanted, 1}};
-  KafkaTopicText topic;
-  do {
+  std::vector<Request::TopicRequest> wanted;
+  for (const std::string& name : names) wanted.push_back({name});
+  Request request{.topics = wanted};
+  std::string cursor_topic;
+  client::ResultsByName<KafkaTopicText> loaded;
+  while (true) {
     TRY(const auto response, broker->call<protocol::DescribeTopicPartitionsResponse>(request, deadline));
-    if (response.topics.size() != 1) return Failure{"a DescribeTopicPartitions response lacks the topic"};
-    TRY_DO(client::require_no_error("describe topic " + name, response.topics.front().error_code));
-    topic.id = response.topics.front().topic_id;
-    for (const auto& partition : response.topics.front().partitions)
-      add_kafka_partition(name, partition, reassignments, topic);
-    request.cursor.reset();
-    if (response.next_cursor) request.cursor = Request::Cursor{name, response.next_cursor->partition_index};
-  } while (request.cursor);
-  return topic;
+    for (const auto& listed : response.topics) {
+      const std::string name(listed.name.value_or(""));
+      Outcome<KafkaTopicText>& topic = loaded.try_emplace(name, KafkaTopicText{listed.topic_id, 0, {}}).first->second;
+      if (const Outcome<> valid = client::require_no_error("describe topic " + name, listed.error_code);
+          valid.has_error())
+        topic = valid.error();
+      if (topic.has_error()) continue;
+      for (const auto& partition : listed.partitions) add_kafka_partition(name, partition, reassignments, *topic);
+    }
+    if (!response.next_cursor) break;
+    cursor_topic = response.next_cursor->topic_name;
+    request.cursor = Request::Cursor{cursor_topic, response.next_cursor->partition_index};
+  }
+  results = std::move(loaded);
+  return {};
+}
+
+Outcome<> print_kafka_topic(const std::string& name, const client::TopicConfigs& configs, const KafkaTopicText& topic) {
+  std::string settings;
+  for (const auto& [key, config] : configs)
+    if (!config.is_built_in)
+      settings += fmt::format("{}{}={}", settings.empty() ? "" : ",", key, config.value.value_or("null"));
+  std::string text =
+      fmt::format("Topic: {}\tTopicId: {}\tPartitionCount: {}\tReplicationFactor: {}\tConfigs: {}\n", name,
+                  to_text(topic.id), topic.partitions.size(), topic.replication_factor, protocol::printable(settings));
+  for (const auto& [index, line] : topic.partitions) text += line;
+  return write_output(text);
 }
 
 std::string_view kafka_source_name(std::int8_t source) {
@@ -141,21 +163,18 @@ Outcome<> report_kafka_topics(ClientSession& session, const KafkaReportOptions& 
   const client::Deadline first = session.deadline();
   TRY(const KafkaReassignments reassignments,
       session.cluster.retry(first, [&] { return load_kafka_reassignments(session, first); }));
-  for (const std::string& name : options.names) {
+  for (const client::Names batch : batches_of(options.names)) {
     const client::Deadline deadline = session.deadline();
-    TRY(const client::ConfigValues configs,
-        client::describe_configs(session.cluster, client::ConfigResourceType::kTopic, name, deadline));
-    TRY(const KafkaTopicText topic,
-        session.cluster.retry(deadline, [&] { return load_kafka_topic(session, name, reassignments, deadline); }));
-    std::string settings;
-    for (const auto& [key, config] : configs)
-      if (config.origin != client::ConfigOrigin::kDefault)
-        settings += fmt::format("{}{}={}", settings.empty() ? "" : ",", key, config.value.value_or("null"));
-    std::string text = fmt::format("Topic: {}\tTopicId: {}\tPartitionCount: {}\tReplicationFactor: {}\tConfigs: {}\n",
-                                   name, to_text(topic.id), topic.partitions.size(), topic.replication_factor,
-                                   protocol::printable(settings));
-    for (const auto& [index, line] : topic.partitions) text += line;
-    TRY_DO(write_output(text));
+    const auto configs = client::describe_topic_configs(session.cluster, batch, deadline);
+    const auto topics = session.cluster.retry_each<KafkaTopicText>(
+        client::successful_names(configs), deadline, [&](client::Names left, auto& results) {
+          return load_kafka_topics(session, left, reassignments, results, deadline);
+        });
+    for (const std::string& name : batch) {
+      if (configs.at(name).has_error()) return configs.at(name).error();
+      if (topics.at(name).has_error()) return topics.at(name).error();
+      TRY_DO(print_kafka_topic(name, *configs.at(name), *topics.at(name)));
+    }
   }
   return {};
 }

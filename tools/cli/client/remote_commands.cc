@@ -76,8 +76,7 @@ struct GroupRestoreCounts {
 Outcome<GroupRestoreCounts> restore_group_offsets(ClientSession& session, const RestoredGroup& group, bool is_dry_run) {
   client::GroupOffsets present;
   if (!is_dry_run && group.is_share) {
-    TRY(client::ShareOffsets offsets, client::share_offsets(session.cluster, group.id, session.deadline()));
-    present = std::move(offsets.starts);
+    TRY(present, client::share_start_offsets(session.cluster, group.id, session.deadline()));
   } else if (!is_dry_run) {
     TRY(present, client::committed_offsets(session.cluster, group.id, session.deadline()));
   }
@@ -110,7 +109,10 @@ Outcome<> await_restored_topics(ClientSession& session, RemoteReport& report) {
     if (cell_text(row.at("status")).starts_with("restored")) names.insert(cell_text(row.at("topic")));
   for (const RestoredGroup& group : report.groups)
     for (const RestoredOffset& each : group.offsets) names.insert(each.topic);
-  for (const std::string& name : names) TRY_DO(client::await_topic(session.cluster, name, 1, session.deadline()));
+  const std::vector<std::string> distinct(names.begin(), names.end());
+  for (const client::Names batch : batches_of(distinct))
+    for (const auto& [name, topic] : client::await_topics(session.cluster, batch, 1, session.deadline()))
+      if (topic.has_error()) return topic.error();
   return {};
 }
 

@@ -8,6 +8,7 @@
 #include <set>
 
 #include "broker/client/share_groups.h"
+#include "broker/client/topics.h"
 #include "broker/config/time_text.h"
 #include "tools/cli/client/text_table.h"
 
@@ -22,8 +23,9 @@ using ResetScope = std::map<std::string, std::set<std::int32_t>>;
 Outcome<ResetScope> reset_scope(ClientSession& session, const ResetOffsetsOptions& options,
                                 const client::GroupOffsets& committed) {
   ResetScope scope;
+  const auto topics = find_named_topics(session, options.topics);
   for (const ResetOffsetsOptions::Topic& wanted : options.topics) {
-    TRY(const client::TopicMetadata topic, session.find_topic(wanted.name));
+    TRY(const client::TopicMetadata topic, topics.at(wanted.name));
     for (const std::int32_t partition : wanted.partitions.value_or(topic.all_partitions())) {
       TRY_DO(topic.require_partition(partition));
       scope[topic.name].insert(partition);
@@ -36,17 +38,24 @@ Outcome<ResetScope> reset_scope(ClientSession& session, const ResetOffsetsOption
   return scope;
 }
 
-Outcome<PartitionOffsets> new_offsets(ClientSession& session, const ResetOffsetsOptions& options,
-                                      const std::string& topic, const std::vector<std::int32_t>& partitions,
-                                      const PartitionOffsets& committed) {
-  const auto list = [&](std::int64_t timestamp) {
-    return client::list_offsets(session.cluster, topic, partitions, {.timestamp = timestamp}, session.deadline());
-  };
-  if (!options.offset && !options.shift) return list(options.timestamp);
-  TRY(PartitionOffsets starts, list(client::kEarliest));
-  TRY(PartitionOffsets ends, list(client::kLatest));
+Outcome<client::GroupOffsets> list_scope_offsets(ClientSession& session, const ResetScope& scope,
+                                                 std::int64_t timestamp) {
+  client::TopicPartitions wanted;
+  for (const auto& [topic, partitions] : scope) wanted[topic].assign(partitions.begin(), partitions.end());
+  client::GroupOffsets offsets;
+  for (auto& [topic, listed] :
+       client::list_offsets(session.cluster, wanted, {.timestamp = timestamp}, session.deadline())) {
+    TRY(offsets[topic], std::move(listed));
+  }
+  return offsets;
+}
+
+/// Applies --to-offset or --shift-by to the partitions in `starts`.
+Outcome<PartitionOffsets> clamped_offsets(ClientSession& session, const ResetOffsetsOptions& options,
+                                          const std::string& topic, const PartitionOffsets& starts,
+                                          const PartitionOffsets& ends, const PartitionOffsets& committed) {
   PartitionOffsets offsets;
-  for (const std::int32_t partition : partitions) {
+  for (const auto& [partition, start] : starts) {
     std::int64_t wanted = options.offset.value_or(0);
     if (options.shift) {
       const auto current = committed.find(partition);
@@ -54,7 +63,7 @@ Outcome<PartitionOffsets> new_offsets(ClientSession& session, const ResetOffsets
         return Failure{fmt::format("group {} has no offset in {}-{} to shift", options.group, topic, partition)};
       wanted = current->second + std::min(*options.shift, INT64_MAX - current->second);
     }
-    offsets[partition] = std::min(std::max(wanted, starts[partition]), ends[partition]);
+    offsets[partition] = std::min(std::max(wanted, start), ends.at(partition));
     if (offsets[partition] != wanted)
       session.note(
           fmt::format("warning: offset {} is outside {}-{}; using {}", wanted, topic, partition, offsets[partition]));
@@ -62,13 +71,32 @@ Outcome<PartitionOffsets> new_offsets(ClientSession& session, const ResetOffsets
   return offsets;
 }
 
+Outcome<client::GroupOffsets> new_offsets(ClientSession& session, const ResetOffsetsOptions& options,
+                                          const ResetScope& scope, client::GroupOffsets& committed) {
+  if (!options.offset && !options.shift) return list_scope_offsets(session, scope, options.timestamp);
+  TRY(const client::GroupOffsets starts, list_scope_offsets(session, scope, client::kEarliest));
+  TRY(const client::GroupOffsets ends, list_scope_offsets(session, scope, client::kLatest));
+  client::GroupOffsets offsets;
+  for (const auto& [topic, of_topic] : starts) {
+    TRY(offsets[topic], clamped_offsets(session, options, topic, of_topic, ends.at(topic), committed[topic]));
+  }
+  return offsets;
+}
+
 Outcome<client::GroupOffsets> current_offsets(ClientSession& session, const std::string& group, bool is_share_group) {
-  if (!is_share_group) return client::committed_offsets(session.cluster, group, session.deadline());
-  TRY(const client::ShareOffsets offsets, client::share_offsets(session.cluster, group, session.deadline()));
-  return offsets.starts;
+  return is_share_group ? client::share_start_offsets(session.cluster, group, session.deadline())
+                        : client::committed_offsets(session.cluster, group, session.deadline());
 }
 
 }  // namespace
+
+client::ResultsByName<client::TopicMetadata> find_named_topics(ClientSession& session,
+                                                               const std::vector<ResetOffsetsOptions::Topic>& topics) {
+  std::vector<std::string> names;
+  names.reserve(topics.size());
+  for (const ResetOffsetsOptions::Topic& topic : topics) names.push_back(topic.name);
+  return client::find_topics(session.cluster, names, session.deadline());
+}
 
 boost::json::object announce_time(const ClientSession& session, std::int64_t timestamp) {
   boost::json::object result;
@@ -86,12 +114,11 @@ Outcome<> run_group_reset_offsets(ClientSession& session, const ResetOffsetsOpti
   const bool is_share_group = group && group->summary.type == "share";
   TRY(client::GroupOffsets committed, current_offsets(session, options.group, is_share_group));
   TRY(const ResetScope scope, reset_scope(session, options, committed));
-  client::GroupOffsets planned;
+  TRY(const client::GroupOffsets planned, new_offsets(session, options, scope, committed));
   json::array rows;
-  for (const auto& [topic, partitions] : scope) {
+  for (const auto& [topic, offsets] : planned) {
     const PartitionOffsets& before = committed[topic];
-    TRY(planned[topic], new_offsets(session, options, topic, {partitions.begin(), partitions.end()}, before));
-    for (const auto& [partition, offset] : planned[topic])
+    for (const auto& [partition, offset] : offsets)
       rows.push_back(
           json::object{{"topic", topic},
                        {"partition", partition},

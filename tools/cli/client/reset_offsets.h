@@ -34,4 +34,8 @@ boost::json::object announce_time(const ClientSession& session, std::int64_t tim
 /// `braid group reset-offsets`. An offset outside a partition becomes its start or end.
 Outcome<> run_group_reset_offsets(ClientSession& session, const ResetOffsetsOptions& options);
 
+/// Looks up the topics of --topic with one request.
+client::ResultsByName<client::TopicMetadata> find_named_topics(ClientSession& session,
+                                                               const std::vector<ResetOffsetsOptions::Topic>& topics);
+
 }  // namespace braid::broker

@@ -16,7 +16,6 @@
 #include "broker/config/value.h"
 #include "broker/schedule/partition_warnings.h"
 #include "broker/transport/request_frame.h"
-#include "protocol/base/printable.h"
 #include "tools/cli/client/text_table.h"
 
 namespace braid::broker {
@@ -27,17 +26,29 @@ std::string schedule_setting(const client::TopicConfigs& configs, const std::str
   return std::string(find_resource_key(ConfigResource::kTopic, key)->key.default_value.value_or(""));
 }
 
-Outcome<ScheduleDescription> request_schedule_description(ClientSession& session, std::int32_t broker_id,
-                                                          const std::string& topic, const client::Deadline& deadline) {
+namespace {
+
+client::PreparedRequest prepare_describe_schedule(const std::string& topic) {
+  return {frame_request(kDescribeScheduleApiKey, 0, encode_describe_schedule(topic)), {}};
+}
+
+Outcome<ScheduleDescription> to_schedule_description(protocol::ByteView frame) {
   constexpr std::size_t kCorrelationIdBytes = 4;
-  if (broker_id == client::kNoLeader) return Failure{"the partition has no leader", true};
-  TRY(client::Connection* const leader, session.cluster.broker(broker_id, deadline));
-  client::PreparedRequest prepared(frame_request(kDescribeScheduleApiKey, 0, encode_describe_schedule(topic)), {});
-  TRY(const auto frame, leader->exchange(std::move(prepared), deadline.within(client::kRequestSecondsMax)));
   auto description = decode_schedule_description(frame.subspan(kCorrelationIdBytes));
   if (description.has_error()) return Failure{"malformed schedule response"};
   TRY_DO(client::require_no_error("describe the schedule", description->error));
   return *std::move(description);
+}
+
+}  // namespace
+
+Outcome<ScheduleDescription> request_schedule_description(ClientSession& session, std::int32_t broker_id,
+                                                          const std::string& topic, const client::Deadline& deadline) {
+  if (broker_id == client::kNoLeader) return Failure{"the partition has no leader", true};
+  TRY(client::Connection* const leader, session.cluster.broker(broker_id, deadline));
+  TRY(const auto frame,
+      leader->exchange(prepare_describe_schedule(topic), deadline.within(client::kRequestSecondsMax)));
+  return to_schedule_description(frame);
 }
 
 namespace {
@@ -50,16 +61,24 @@ Outcome<std::vector<ScheduleStatus>> request_schedule_status(ClientSession& sess
   return std::move(description.partitions);
 }
 
-/// Any broker knows them. Only Braid has the key tag.header, and other brokers would log the request as an error.
-std::vector<std::string> request_schedule_warnings(ClientSession& session, const std::string& topic,
-                                                   const client::TopicConfigs& configs) {
-  if (!configs.contains("tag.header")) return {};
-  const client::Deadline deadline = session.deadline().within(kScheduleLookupSeconds);
-  for (const std::int32_t broker_id : std::vector(session.cluster.live_brokers())) {
-    auto description = request_schedule_description(session, broker_id, topic, deadline);
-    if (description.has_value() && description->lists_waiting) return std::move(description->warnings);
-  }
-  return {};
+/// Pipelines a DescribeSchedule request for each topic.
+client::ResultsByName<ScheduleDescription> request_schedule_descriptions(ClientSession& session, std::int32_t broker_id,
+                                                                         client::Names topics,
+                                                                         const client::Deadline& deadline) {
+  client::ResultsByName<ScheduleDescription> results;
+  const auto exchange = [&]() -> Outcome<> {
+    if (broker_id == client::kNoLeader) return Failure{"the partition has no leader", true};
+    TRY(client::Connection* const broker, session.cluster.broker(broker_id, deadline));
+    std::vector<client::PreparedRequest> requests;
+    for (const std::string& topic : topics) requests.push_back(prepare_describe_schedule(topic));
+    const auto take = [&](std::size_t i, protocol::ByteView frame) -> Outcome<> {
+      results.emplace(topics[i], to_schedule_description(frame));
+      return {};
+    };
+    return broker->exchange_all(std::move(requests), take, deadline.within(client::kRequestSecondsMax));
+  };
+  client::complete_results(topics, exchange(), results);
+  return results;
 }
 
 /// The transactional id is null unless a coordinator lists it for this user.
@@ -203,43 +222,54 @@ std::string describe_schedule(ClientSession& session, const client::TopicMetadat
   return "\n" + text_table(rows, {"partition", "waiting", "next_due", "lateness_ms", "last_lateness_ms", "status"});
 }
 
-std::string describe_schedule_warnings(ClientSession& session, const std::string& topic,
-                                       const client::TopicConfigs& configs, boost::json::object& result) {
-  const std::vector<std::string> warnings = request_schedule_warnings(session, topic, configs);
-  if (warnings.empty()) return {};
-  result["warnings"] = boost::json::array(warnings.begin(), warnings.end());
-  std::string text = "\n";
-  for (const std::string& warning : warnings) text += "warning: " + protocol::printable(warning) + "\n";
-  return text;
-}
-
-void warn_of_separated_keys(ClientSession& session, const std::string& topic, bool has_grown,
-                            boost::json::object& result) {
-  const auto configs = client::describe_topic_configs(session.cluster, topic, session.deadline());
-  // A user who may not read the configuration may still describe the topic, and the cluster is probably Braid.
-  const client::TopicConfigs assumed{{"tag.header", {}}};
-  std::vector<std::string> warnings =
-      request_schedule_warnings(session, topic, configs.has_value() ? *configs : assumed);
-  if (const std::int64_t waiting = has_grown ? count_waiting_records(session, topic).value_or(0) : 0; waiting > 0)
-    warnings.push_back(schedule_growth_warning(topic, waiting));
-  for (const std::string& warning : warnings) session.note("warning: " + warning);
-  if (!warnings.empty()) result["warnings"] = boost::json::array(warnings.begin(), warnings.end());
-}
-
-std::optional<std::int64_t> count_waiting_records(ClientSession& session, const std::string& topic) {
-  const auto configs = client::describe_topic_configs(session.cluster, topic, session.deadline());
-  if (configs.has_error() || schedule_setting(*configs, "schedule.target").empty()) return std::nullopt;
-  const auto metadata = session.find_topic(topic);
-  if (metadata.has_error()) return std::nullopt;
-  std::int64_t waiting = 0;
-  for (const auto& [leader_id, led] : metadata->by_leader(metadata->all_partitions())) {
-    const auto statuses = request_schedule_status(session, leader_id, topic);
-    if (statuses.has_error() || std::ranges::any_of(*statuses, &ScheduleStatus::is_loading))
-      session.note(fmt::format("warning: not all waiting records of {} could be counted", topic));
-    if (statuses.has_error()) continue;
-    for (const ScheduleStatus& status : *statuses) waiting += status.waiting;
+WarningsByTopic load_schedule_warnings(ClientSession& session,
+                                       const client::ResultsByName<client::TopicConfigs>& configs) {
+  // Only Braid has the key tag.header, and other brokers would log the request as an error. A user who may not read the
+  // configuration may still describe the topic, and the cluster is probably Braid.
+  std::vector<std::string> left;
+  for (const auto& [topic, of_topic] : configs)
+    if (of_topic.has_error() || of_topic->contains("tag.header")) left.push_back(topic);
+  WarningsByTopic warnings;
+  const client::Deadline deadline = session.deadline().within(kScheduleLookupSeconds);
+  for (const std::int32_t broker_id : std::vector(session.cluster.live_brokers())) {  // any broker knows them
+    if (left.empty()) break;
+    for (auto& [topic, description] : request_schedule_descriptions(session, broker_id, left, deadline))
+      if (description.has_value() && description->lists_waiting) warnings[topic] = std::move(description->warnings);
+    std::erase_if(left, [&warnings](const std::string& topic) { return warnings.contains(topic); });
   }
-  return waiting;
+  return warnings;
+}
+
+WarningsByTopic load_separated_key_warnings(ClientSession& session, client::Names topics, bool have_grown) {
+  const auto configs = client::describe_topic_configs(session.cluster, topics, session.deadline());
+  WarningsByTopic warnings = load_schedule_warnings(session, configs);
+  if (!have_grown) return warnings;
+  for (const auto& [topic, waiting] : count_waiting_records(session, configs))
+    if (waiting > 0) warnings[topic].push_back(schedule_growth_warning(topic, waiting));
+  return warnings;
+}
+
+std::map<std::string, std::int64_t> count_waiting_records(ClientSession& session,
+                                                          const client::ResultsByName<client::TopicConfigs>& configs) {
+  std::vector<std::string> schedules;
+  for (const auto& [topic, of_topic] : configs)
+    if (of_topic.has_value() && !schedule_setting(*of_topic, "schedule.target").empty()) schedules.push_back(topic);
+  std::map<std::int32_t, std::vector<std::string>> by_leader;
+  for (const auto& [name, topic] : client::find_topics(session.cluster, schedules, session.deadline()))
+    if (topic.has_value())
+      for (const auto& entry : topic->by_leader(topic->all_partitions())) by_leader[entry.first].push_back(name);
+  std::map<std::string, std::int64_t> counts;
+  for (const auto& [leader_id, led] : by_leader) {
+    for (const auto& [topic, description] :
+         request_schedule_descriptions(session, leader_id, led, session.deadline())) {
+      std::int64_t& waiting = counts[topic];
+      if (description.has_error() || std::ranges::any_of(description->partitions, &ScheduleStatus::is_loading))
+        session.note(fmt::format("warning: not all waiting records of {} could be counted", topic));
+      if (description.has_error()) continue;
+      for (const ScheduleStatus& status : description->partitions) waiting += status.waiting;
+    }
+  }
+  return counts;
 }
 
 }  // namespace braid::broker

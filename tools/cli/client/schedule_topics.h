@@ -3,8 +3,10 @@
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "broker/client/producer.h"
 #include "broker/client/topics.h"
@@ -58,17 +60,19 @@ class DueStamp {
 std::string describe_schedule(ClientSession& session, const client::TopicMetadata& topic,
                               const client::TopicConfigs& configs, boost::json::array& partitions);
 
-/// Adds `warnings` to `result` if a schedule topic has fewer partitions than its target, where `topic` is either of the
-/// two. Returns the same as lines of text.
-std::string describe_schedule_warnings(ClientSession& session, const std::string& topic,
-                                       const client::TopicConfigs& configs, boost::json::object& result);
+using WarningsByTopic = std::map<std::string, std::vector<std::string>>;
 
-/// The same for a topic that was just created or has got more partitions, on standard error. It also warns of records
-/// that were waiting in a topic that has grown.
-void warn_of_separated_keys(ClientSession& session, const std::string& topic, bool has_grown,
-                            boost::json::object& result);
+/// Warns of each schedule topic with fewer partitions than its target, under the name of either of the two. It covers
+/// the topics in `configs`, and takes one round trip.
+WarningsByTopic load_schedule_warnings(ClientSession& session,
+                                       const client::ResultsByName<client::TopicConfigs>& configs);
 
-/// The waiting records that the topic's leaders report. Empty for any other topic, or if it cannot be described.
-std::optional<std::int64_t> count_waiting_records(ClientSession& session, const std::string& topic);
+/// The same for topics that were just created or have got more partitions. It also warns of records that were waiting
+/// in a topic that has grown.
+WarningsByTopic load_separated_key_warnings(ClientSession& session, client::Names topics, bool have_grown);
+
+/// The waiting records that the leaders report for each schedule topic in `configs` that can be described.
+std::map<std::string, std::int64_t> count_waiting_records(ClientSession& session,
+                                                          const client::ResultsByName<client::TopicConfigs>& configs);
 
 }  // namespace braid::broker

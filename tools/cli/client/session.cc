@@ -1,5 +1,6 @@
 #include "tools/cli/client/session.h"
 
+#include <algorithm>
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 #include <csignal>
@@ -66,16 +67,21 @@ Outcome<> ClientSession::report(std::string_view text, const boost::json::value&
 
 void ClientSession::note(std::string_view message) const { print_note(options, message); }
 
-Outcome<> run_for_each(ClientSession& session, const std::vector<std::string>& names,
-                       const std::function<Outcome<>(const std::string&)>& command) {
-  if (names.size() == 1) return command(names.front());
+std::vector<client::Names> batches_of(client::Names names) {
+  std::vector<client::Names> batches;
+  for (std::size_t first = 0; first < names.size(); first += kNamesPerBatch)
+    batches.push_back(names.subspan(first, std::min(kNamesPerBatch, names.size() - first)));
+  return batches;
+}
+
+Outcome<> run_in_batches(ClientSession& session, client::Names names, const BatchCommand& command) {
+  if (names.size() == 1) return command(names).front();
   boost::json::array results;
   session.collected = &results;
   std::string failures;
-  for (const std::string& name : names) {
-    const Outcome<> outcome = command(name);
-    if (outcome.has_error()) failures.append(failures.empty() ? "" : "; ").append(outcome.error().message);
-  }
+  for (const client::Names batch : batches_of(names))
+    for (const Outcome<>& outcome : command(batch))
+      if (outcome.has_error()) failures.append(failures.empty() ? "" : "; ").append(outcome.error().message);
   session.collected = nullptr;
   TRY_DO(session.report("", results));
   if (!failures.empty()) return Failure{failures};

@@ -47,9 +47,15 @@ void print_note(const SessionOptions& options, std::string_view message);
 /// Writes to standard output and flushes it.
 Outcome<> write_output(std::string_view text);
 
-/// Runs `command` for each name, also after one has failed. The JSON results of several names form one array.
-Outcome<> run_for_each(ClientSession& session, const std::vector<std::string>& names,
-                       const std::function<Outcome<>(const std::string&)>& command);
+/// The topics or groups that a command handles together, with one deadline. It bounds the size of the responses.
+inline constexpr std::size_t kNamesPerBatch = 1000;
+std::vector<client::Names> batches_of(client::Names names);
+
+/// Handles some names with as few requests as it can, reports each success, and returns the outcome of each, in order.
+using BatchCommand = std::function<std::vector<Outcome<>>(client::Names)>;
+
+/// Runs `command` for all names, also after one has failed. The JSON results of several names form one array.
+Outcome<> run_in_batches(ClientSession& session, client::Names names, const BatchCommand& command);
 
 /// Connects, runs `command` and reports its failure. Returns the exit code.
 int run_session(const SessionOptions& options, const std::function<Outcome<>(ClientSession&)>& command);

@@ -3,14 +3,23 @@
 #include <boost/json/array.hpp>
 #include <string>
 
+#include "broker/client/offsets.h"
 #include "broker/client/topics.h"
 #include "tools/cli/client/session.h"
 
 namespace braid::broker {
 
-/// For a tiered topic, adds the member "tiering" to each of the partitions' rows, and returns the same as a table. It
-/// returns nothing for other topics. The rows must have their start and end offsets.
-std::string describe_tiering(ClientSession& session, const client::TopicMetadata& topic,
-                             const client::TopicConfigs& configs, boost::json::array& partitions);
+struct TierOffsets {
+  client::PartitionOffsets local_starts;
+  client::PartitionOffsets last_uploaded;
+};
+
+/// Has a result for those of the topics that are tiered according to `configs`.
+client::ResultsByName<TierOffsets> load_tier_offsets(ClientSession& session, const client::TopicPartitions& topics,
+                                                     const client::ResultsByName<client::TopicConfigs>& configs);
+
+/// Adds `tiering` to the row of each partition of a tiered topic, and returns the same as a table. The rows must
+/// have their start and end offsets.
+std::string describe_tiering(const Outcome<TierOffsets>& offsets, boost::json::array& partitions);
 
 }  // namespace braid::broker

@@ -9,10 +9,10 @@
 namespace braid::broker {
 
 struct CreateTopicOptions {
-  client::NewTopic topic;
+  client::NewTopic topic;  // without its name
   bool if_not_exists = false;
 };
-Outcome<> run_topic_create(ClientSession& session, const CreateTopicOptions& options);
+std::vector<Outcome<>> run_topic_create(ClientSession& session, const CreateTopicOptions& options, client::Names names);
 
 struct ListTopicsOptions {
   std::vector<std::string> patterns;  // a topic must match one, if there are any
@@ -24,16 +24,15 @@ Outcome<> validate_topic_list(const ListTopicsOptions& options);
 Outcome<> run_topic_list(ClientSession& session, const ListTopicsOptions& options);
 
 struct DescribeTopicOptions {
-  std::string topic;
   bool all_configs = false;
 };
-Outcome<> run_topic_describe(ClientSession& session, const DescribeTopicOptions& options);
+std::vector<Outcome<>> run_topic_describe(ClientSession& session, const DescribeTopicOptions& options,
+                                          client::Names names);
 
 struct AlterTopicOptions {
-  std::string topic;
   client::TopicChange change;
 };
-Outcome<> run_topic_alter(ClientSession& session, const AlterTopicOptions& options);
+std::vector<Outcome<>> run_topic_alter(ClientSession& session, const AlterTopicOptions& options, client::Names names);
 
 struct DeleteTopicsOptions {
   std::vector<std::string> topics;
