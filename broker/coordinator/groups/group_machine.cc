@@ -69,7 +69,7 @@ ErrorCode GroupMachine::remove_group(std::string_view group_id, GroupOutcome& ou
 
 void GroupMachine::remove_topic(std::string_view name, const protocol::Uuid& id, GroupOutcome& out) {
   offsets_.remove_topic(name, out);
-  groups_.forget_topic(id);
+  groups_.forget_topic(id, out);
 }
 
 void GroupMachine::remove_unknown_topics(GroupOutcome& out) {

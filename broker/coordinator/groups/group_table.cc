@@ -61,8 +61,8 @@ void GroupTable::forget(std::string_view group_id) {
   if (const auto found = entries_.find(group_id); found != entries_.end()) entries_.erase(found);
 }
 
-void GroupTable::forget_topic(const protocol::Uuid& topic) {
-  for (auto [next, end] = topic_watchers_.equal_range(topic); next != end;) (next++)->second->forget_topic(topic);
+void GroupTable::forget_topic(const protocol::Uuid& topic, GroupOutcome& out) {
+  for (auto [next, end] = topic_watchers_.equal_range(topic); next != end;) (next++)->second->forget_topic(topic, out);
 }
 
 void GroupTable::set_timer(std::string_view group_id) {

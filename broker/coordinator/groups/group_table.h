@@ -48,7 +48,7 @@ class GroupTable {
   void forget(std::string_view group_id);
 
   /// Tells the groups that watch a topic of its deletion.
-  void forget_topic(const protocol::Uuid& topic);
+  void forget_topic(const protocol::Uuid& topic, GroupOutcome& out);
 
   /// Schedules the group's tick() for its next_due().
   void set_timer(std::string_view group_id);

@@ -60,7 +60,7 @@ class LiveGroup {
   /// Called when the group enters its table. The watchers outlive the group.
   virtual void watch_topics(TopicWatchers& /*watchers*/) {}
   /// Called after a topic that the group watches was deleted. The group must stop watching it.
-  virtual void forget_topic(const protocol::Uuid& /*topic*/) {}
+  virtual void forget_topic(const protocol::Uuid& /*topic*/, GroupOutcome& /*out*/) {}
   /// Called after a load.
   virtual void forget_deleted_topics(GroupOutcome& /*out*/) {}
 };

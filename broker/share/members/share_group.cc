@@ -7,6 +7,7 @@
 
 #include "broker/config/excerpt.h"
 #include "broker/share/members/share_assignor.h"
+#include "broker/share/state/limits.h"
 
 namespace braid::broker {
 namespace {
@@ -107,6 +108,7 @@ ConsumerHeartbeatResult ShareGroup::heartbeat(const ConsumerHeartbeat& request, 
   ShareMember& member = stored_.members[std::string(request.member_id)];
   member.id = request.member_id;
   const bool resubscribed = update_profile(member, request, out);
+  write_deletions(out);
   if (resubscribed) {
     follow_topics(true, out);
   } else {
@@ -142,8 +144,7 @@ void ShareGroup::follow_environment(GroupOutcome& out) {
     return std::ranges::any_of(stored_.members,
                                [&](const auto& member) { return member.second.profile.topics.contains(topic); });
   };
-  if (has_unwritten_deletions_ || environment_.topics_may_have_changed(environment_version_, is_subscribed))
-    return follow_topics(false, out);
+  if (environment_.topics_may_have_changed(environment_version_, is_subscribed)) return follow_topics(false, out);
   environment_version_ = version;
   timing_ = environment_.timing(stored_.id, "share");
 }
@@ -175,7 +176,7 @@ void ShareGroup::follow_topics(bool members_changed, GroupOutcome& out) {
       }
     }
   }
-  if (std::exchange(has_unwritten_deletions_, false) || has_new_partitions) write(ShareRecordType::kStateTopics, out);
+  if (has_new_partitions) write(ShareRecordType::kStateTopics, out);
 
   const auto hash =
       static_cast<std::int64_t>(static_cast<std::uint64_t>(topics_hash(names, environment_)) + initialized_count);
@@ -338,23 +339,29 @@ void ShareGroup::watch(const protocol::Uuid& topic) {
   if (watchers_ != nullptr && !watched_.contains(topic)) watched_.emplace(topic, watchers_->emplace(topic, this));
 }
 
-void ShareGroup::forget_topic(const protocol::Uuid& topic) {
-  for (StateTopics* const list : {&stored_.initializing, &stored_.initialized, &stored_.deleting})
-    if (list->erase(topic) > 0) has_unwritten_deletions_ = true;
-  stored_.copied_topics.erase(topic);
-  stored_.uncopied_topics.erase(topic);
+void ShareGroup::drop_topic(const protocol::Uuid& topic) {
+  if (has_state_of(topic)) ++unwritten_deletions_;
+  for (StateTopics* const list : {&stored_.initializing, &stored_.initialized, &stored_.deleting}) list->erase(topic);
+  if (stored_.copied_topics.erase(topic) + stored_.uncopied_topics.erase(topic) > 0) has_unwritten_marks_ = true;
   watchers_->erase(watched_.extract(topic).mapped());
 }
 
+void ShareGroup::write_deletions(GroupOutcome& out) {
+  if (std::exchange(unwritten_deletions_, 0) > 0) write(ShareRecordType::kStateTopics, out);
+  if (std::exchange(has_unwritten_marks_, false)) write(ShareRecordType::kGroupEpoch, out);
+}
+
+void ShareGroup::forget_topic(const protocol::Uuid& topic, GroupOutcome& out) {
+  drop_topic(topic);
+  if (watched_.size() <= unwritten_deletions_ * kShareTopicsRewrittenPerDeletionMax) write_deletions(out);
+}
+
 void ShareGroup::forget_deleted_topics(GroupOutcome& out) {
-  std::vector<protocol::Uuid> deleted;
-  for (const auto& [topic, place] : watched_)
-    if (!environment_.find_topic(topic)) deleted.push_back(topic);
-  const std::size_t marks_before = stored_.copied_topics.size() + stored_.uncopied_topics.size();
-  for (const protocol::Uuid& topic : deleted) forget_topic(topic);
-  if (std::exchange(has_unwritten_deletions_, false)) write(ShareRecordType::kStateTopics, out);
-  if (stored_.copied_topics.size() + stored_.uncopied_topics.size() < marks_before)
-    write(ShareRecordType::kGroupEpoch, out);
+  for (auto next = watched_.begin(); next != watched_.end();) {
+    const protocol::Uuid topic = (next++)->first;
+    if (!environment_.find_topic(topic)) drop_topic(topic);
+  }
+  write_deletions(out);
   forget_copies_without_state(out);
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -76,8 +77,9 @@ class ShareGroup final : public LiveGroup {
   std::optional<protocol::Instant> next_due() const override { return roster_.next_due(); }
   void tick(GroupTime time, GroupOutcome& out) override;
   void watch_topics(TopicWatchers& watchers) override;
-  /// The record that lists the topic also lists all others, so the next heartbeat or load rewrites it.
-  void forget_topic(const protocol::Uuid& topic) override;
+  /// One record lists all topics, so a group with more than kShareTopicsRewrittenPerDeletionMax rewrites it after
+  /// several deletions, or with its next heartbeat or load.
+  void forget_topic(const protocol::Uuid& topic, GroupOutcome& out) override;
   void forget_deleted_topics(GroupOutcome& out) override;
 
  private:
@@ -91,6 +93,8 @@ class ShareGroup final : public LiveGroup {
   bool adopt_target(ShareMember& member, GroupOutcome& out);
   void remove(const std::set<std::string>& member_ids, GroupOutcome& out);
   void forget_copies_without_state(GroupOutcome& out);
+  void drop_topic(const protocol::Uuid& topic);
+  void write_deletions(GroupOutcome& out);
   void watch(const protocol::Uuid& topic);
   void write(ShareRecordType type, GroupOutcome& out, const ShareMember* member = nullptr) const {
     out.records.push_back(share_record(type, stored_, member));
@@ -102,7 +106,8 @@ class ShareGroup final : public LiveGroup {
   GroupTiming timing_;
   TopicWatchers* watchers_ = nullptr;                          // null until the group is in a table
   std::map<protocol::Uuid, TopicWatchers::iterator> watched_;  // includes every topic that stored_ lists
-  bool has_unwritten_deletions_ = false;
+  bool has_unwritten_marks_ = false;                           // of copied or uncopied topics that were deleted
+  std::size_t unwritten_deletions_ = 0;                        // topics that only the records still list
   std::int64_t environment_version_ = -1;  // that follow_topics() saw; -1 after the state topics changed
 };
 

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "broker/share/members/share_assignor.h"
+#include "broker/share/state/limits.h"
 #include "broker/share/state/share_state_table.h"
 #include "broker/testing/test_world.h"
 
@@ -97,26 +98,34 @@ TEST_F(ShareGroups, AChangeOfAnotherTopicLooksUpNoTopic) {
   EXPECT_EQ(world.environment().lookup_count, 0U);
 }
 
-TEST_F(ShareGroups, ADeletedTopicIsForgottenAtOnceAndLeavesTheRecordsWithTheNextHeartbeatOrLoad) {
-  for (const bool reloads : {false, true}) {
-    topic = world.environment().set_topic("t", 2);
-    beat("a");
-    finish(group().pending_calls());
-    if (reloads) world.restart();
-    world.environment().delete_topic("t");
-    const std::size_t record_count = world.log().size();
-    world.settle([&](GroupOutcome& out) { world.machine().remove_topic("t", topic, out); });
-    EXPECT_FALSE(group().has_state_of(topic));
-    EXPECT_EQ(world.log().size(), record_count);
-    if (reloads) {
-      world.restart();
-      world.settle([&](GroupOutcome& out) { world.machine().remove_unknown_topics(out); });
-    } else {
-      beat("a");
-    }
-    world.restart();
-    EXPECT_FALSE(group().has_state_of(topic)) << "reloads: " << reloads;
-  }
+TEST_F(ShareGroups, AWideGroupWritesItsDeletedTopicsTogetherOrWithTheNextHeartbeatOrLoad) {
+  beat("a");
+  ConsumedPartitions partitions;
+  for (std::size_t number = 0; number < kShareTopicsRewrittenPerDeletionMax + 10; ++number)
+    partitions.insert({world.environment().set_topic(std::to_string(number), 1), 0});
+  world.settle([&](GroupOutcome& out) { group().begin_reset(partitions, out); });
+  const auto remove = [&](const std::string& name) {
+    const protocol::Uuid id = world.environment().set_topic(name, 1);
+    world.environment().delete_topic(name);
+    world.settle([&](GroupOutcome& out) { world.machine().remove_topic(name, id, out); });
+    EXPECT_FALSE(group().has_state_of(id));
+  };
+  const auto unwritten = [&] {
+    const StoredShareGroup written = read_share_group("g", world.machine().durable().find("g")->stored_records());
+    return written.initializing.size() - group().stored().initializing.size();
+  };
+  remove("0");
+  EXPECT_EQ(unwritten(), 1U);
+  remove("1");
+  EXPECT_EQ(unwritten(), 0U);
+  remove("2");
+  beat("a");
+  EXPECT_EQ(unwritten(), 0U);
+  remove("3");
+  world.restart();
+  world.settle([&](GroupOutcome& out) { world.machine().remove_unknown_topics(out); });
+  EXPECT_EQ(unwritten(), 0U);
+  EXPECT_EQ(group().stored().initializing.size(), partitions.size() + 1 - 4);
 }
 
 TEST_F(ShareGroups, AGroupIsDeletedOnlyAfterItsState) {

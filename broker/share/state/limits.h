@@ -20,4 +20,7 @@ inline constexpr std::chrono::milliseconds kShareInitializeWaitMax{2'000};
 /// A partition of __share_group_state grows by this much between two trims: about 500 writes, and one read of a load.
 inline constexpr std::int64_t kShareStateSlackBytes = std::int64_t{64} << 10;
 
+/// What the deletion of one topic may cost a share group, in topics whose entries in its record are written again.
+inline constexpr std::size_t kShareTopicsRewrittenPerDeletionMax = 256;
+
 }  // namespace braid::broker
