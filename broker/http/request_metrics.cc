@@ -122,6 +122,11 @@ void add_connections(const MetricsSnapshot& snapshot, MetricFamilies& page) {
       .add(sum(&ConnectionFigures::receive_buffer_bytes));
   page.gauge("braid_reply_bytes_queued", "response bytes waiting to be sent")
       .add(sum(&ConnectionFigures::reply_bytes_queued));
+  page.gauge("braid_spill_file_bytes", "size of the temporary file that holds the responses of slow clients")
+      .add(snapshot.loops.empty() ? 0 : snapshot.loops.back().spill_file_bytes);
+  page.counter("braid_slow_clients_disconnected_total",
+               "connections closed because the temporary file could not hold their responses")
+      .add(sum(&ConnectionFigures::slow_clients_disconnected));
 }
 
 }  // namespace braid::broker

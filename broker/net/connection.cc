@@ -223,17 +223,18 @@ void Connection::check_deadline(protocol::Instant now) {
   } else if (waits_for_turn_) {
     session_.restart_rate(now);  // the delay is not the client's
   } else if (const char* reason = find_overdue(now)) {
-    session_.break_off(reason);
-    close();
+    disconnect(reason);
   }
+}
+
+void Connection::disconnect(const char* reason) {
+  session_.break_off(reason);
+  close();
 }
 
 const char* Connection::find_overdue(protocol::Instant now) {
   if (context_.dispatcher.request_bytes().is_short() && session_.sends_too_slowly(now))
     return "the client sends its request too slowly while request memory is exhausted";
-  const bool holds_fetch_memory = session_.replies().fetch_memory_bytes() > kStalledFetchBytesIgnored;
-  if (holds_fetch_memory && context_.stalled.must_close_slow_clients(now) && session_.reads_too_slowly(now))
-    return "the client reads responses too slowly while fetch memory is exhausted";
   if (session_.pipeline().holds_scarce_memory() && session_.reads_too_slowly(now))
     return "the client reads responses too slowly while the memory for pipelined requests is short";
   if (has_client_left(now)) return "the client closed it while its request was waiting";

@@ -38,6 +38,7 @@ class Connection final : public ReplySink,
   void complete(ReplySlot slot, Completion completion) override;
   void took_effect(ReplySlot slot) override;
   void resume_writing() override { settle_soon(); }
+  void disconnect(const char* reason) override;
   const Peer& peer() const override { return session_.peer(); }
 
   /// Closes it if a deadline has passed, or if it wastes what other clients need. Called about once a second.

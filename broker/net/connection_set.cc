@@ -10,6 +10,7 @@
 #include "broker/logging/log.h"
 #include "broker/net/connection.h"
 #include "broker/net/limits.h"
+#include "broker/net/spill_thread.h"
 #include "broker/net/stalled_responses.h"
 #include "broker/runtime/client_scheduler.h"
 #include "broker/runtime/spawn.h"
@@ -182,6 +183,8 @@ void ConnectionSet::add_to(std::map<std::int16_t, RequestSum>& requests, Connect
   dispatcher_.counters().add_to(requests, clock_.now());
   figures.accepted = accepted_;
   figures.misbehaved = misbehaved_;
+  figures.slow_clients_disconnected = stalled_->disconnected_count();
+  figures.spill_file_bytes = stalled_->spill().file_bytes();
   for (const auto& connection : connections_) {
     const std::string& listener = connection->peer().listener;
     const ClientFacts& client = connection->session().client();
@@ -219,7 +222,7 @@ void ConnectionSet::sweep_later() {
 void ConnectionSet::sweep() {
   const protocol::Instant now = clock_.now();
   for (const auto& connection : connections_) connection->check_deadline(now);
-  stalled_->sweep(now);  // afterwards, or a spill that it retries would restart a client's transfer rate each time
+  stalled_->sweep(now);
   std::erase_if(closed_pipelines_, [](const auto& closed) { return !awaits_deep_pipeline(*closed); });
   tell_left_out(misbehaviour_rate_.admit_left_out(now));
 }

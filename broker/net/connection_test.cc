@@ -324,6 +324,38 @@ TEST_F(ConnectionTest, ASlowReaderIsClosedOnlyWhileFetchesWaitAndTheFileCannotGr
   EXPECT_FALSE(client.is_open());
 }
 
+TEST_F(ConnectionTest, WithoutSpaceTheSlowestReaderIsClosedAtOnceAndOnlyAsManyAsNeeded) {
+  disk_.set_capacity(0);
+  Client& prompt = fetch(connect(), {1, kRecordBytes});
+  const Client& slow = fetch(connect(), {1, 200'000});
+  const Client& slowest = fetch(connect(), {1, 400'000});
+  others_.become(budget_.limit_bytes() - budget_.used_bytes());
+  budget_.wait(1, 0, loop_, [this] { budget_.give_back(1); });
+  pass(kSpillDelayWhileShort);
+  run_until([&] {
+    prompt.read(kMib);
+    return prompt.received.size() >= kRecordBytes / 2;
+  });
+  pass(kSlowReaderMeasurementMax);
+  EXPECT_FALSE(slowest.is_open());
+  EXPECT_FALSE(budget_.is_short());
+  EXPECT_TRUE(slow.is_open());
+  EXPECT_EQ(stalled_.disconnected_count(), 1U);
+  read_all(prompt);
+}
+
+TEST_F(ConnectionTest, TheSpillFileReturnsItsSpaceWhenTheDiskFillsUp) {
+  exhaust_memory();
+  const Client& early = fetch(connect(), {1, kRecordBytes});
+  Client& late = fetch(connect(), {1, 200'000});
+  disk_.set_capacity(kSpillLeftBytesMin + 2 * kRecordBytes);
+  pass(seconds(2));
+  ASSERT_GT(spilled_bytes(), kRecordBytes);
+  spill_->run([this](SpillFile& /*file*/) { disk_.set_capacity(kSpillLeftBytesMin + kRecordBytes / 2); });
+  EXPECT_TRUE(run_until([&] { return !early.is_open() && spill_->file_bytes() <= kRecordBytes / 2; }));
+  read_all(late);
+}
+
 TEST_F(ConnectionTest, TheSpillFileShrinksWhileALaterResponseRemains) {
   exhaust_memory();
   Client& early = fetch(connect(), {1, kRecordBytes});

@@ -34,10 +34,17 @@ inline constexpr std::chrono::seconds kSpillRetryDelay{1};
 /// A connection may keep this much fetch memory, because a block of the spill file would cost more.
 inline constexpr std::size_t kStalledFetchBytesIgnored = 4096;
 
-/// The spill file is allocated and read back in blocks. It leaves most of its disk's free space to the log.
+/// The spill file is allocated and read back in blocks.
 inline constexpr std::size_t kSpillBlockBytes = std::size_t{64} << 10;
 inline constexpr std::uint64_t kSpillBytesMax = std::uint64_t{4} << 30;
-inline constexpr std::uint64_t kSpillFreeSpaceDivisor = 8;
+/// Of the space that would be free without it, the file leaves this part to the log, and at least the minimum. That is
+/// more than a store's released reserve and its margin.
+inline constexpr std::uint64_t kSpillLeftSpaceDivisor = 4;
+inline constexpr std::uint64_t kSpillLeftBytesMin = std::uint64_t{80} << 20;
+/// The free space is measured again before a log that grows at this rate can have taken what is spare.
+inline constexpr std::uint64_t kSpillCompetingBytesPerMs = std::uint64_t{2} << 20;
+inline constexpr std::chrono::milliseconds kSpillSpaceCheckIntervalMin{10};
+inline constexpr std::chrono::milliseconds kSpillSpaceCheckIntervalMax{1000};
 /// The file is at most this many times the size of its blocks in use. A tighter file would move blocks more often.
 inline constexpr std::size_t kSpillSizeFactorMax = 2;
 /// While a socket takes all that was read back, each read doubles up to this, because it costs rounds of the loop.
@@ -47,8 +54,15 @@ inline constexpr std::size_t kSpillLoadedBlocksMax = 16;
 /// scarce.
 inline constexpr std::size_t kScarceTlsWriteBytesMax = std::size_t{32} << 10;
 
-/// When fetches have waited for memory this long, the broker warns. It then closes slow clients that still hold some,
-/// if the last write to the spill file has failed, or has also taken this long.
+/// While fetches wait and the spill file is unavailable, a client is disconnected if it would need longer than this for
+/// the rest of its response.
+inline constexpr std::chrono::milliseconds kSlowReaderTimeLeftMax{500};
+/// Its rate is measured for the maximum divided by the number of waiting fetches, so that dozens of slow clients in the
+/// line for memory delay a prompt one by less than a second.
+inline constexpr std::chrono::milliseconds kSlowReaderMeasurementMax{120};
+inline constexpr std::chrono::milliseconds kSlowReaderMeasurementMin{20};
+
+/// When fetches have waited for memory this long, the broker warns. A spill that takes this long counts as hung.
 inline constexpr std::chrono::seconds kFetchMemoryExhaustedAfter{2};
 inline constexpr std::chrono::minutes kFetchMemoryLogInterval{1};
 

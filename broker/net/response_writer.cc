@@ -21,7 +21,7 @@ namespace braid::broker {
 using protocol::ByteView;
 using protocol::Result;
 
-struct ResponseWriter::Spilled {
+struct ResponseWriter::Spilled : SpillUser {
   std::deque<SpilledBlock> blocks;
   std::size_t sent_bytes = 0;       // of the first block's pieces
   std::vector<LoadedBlock> loaded;  // the first blocks, but only while the socket takes bytes
@@ -77,6 +77,7 @@ Result<std::size_t> ResponseWriter::write() {
   if (!awaits_disk()) {
     TRY(bytes, spilled_ ? write_spilled() : replies.first_files().empty() ? write_from_memory() : write_from_files());
   }
+  sent_since_stall_bytes += bytes;
   if (awaits_disk()) {
     pipeline_.trim_replies();  // the disk may hang, and StalledResponses does not list this writer meanwhile
   } else if (bytes >= replies.first_unsent_bytes()) {
@@ -201,6 +202,8 @@ void ResponseWriter::spill() {
       if (!spilled_) spilled_ = std::make_unique<Spilled>();
       spilled_->blocks.insert(spilled_->blocks.end(), blocks->begin(), blocks->end());
       spilled_->sent_bytes += sent_bytes;
+      spilled_->disconnect = [this] { disconnect("the log needs the space of the client's unread responses"); };
+      context_.stalled.space_watch().add(*spilled_);
     } else if (blocks.has_value()) {
       context_.stalled.spill().release(*blocks);
     }
@@ -213,7 +216,15 @@ void ResponseWriter::spill() {
       });
 }
 
+void ResponseWriter::disconnect(const char* reason) {
+  const std::shared_ptr<Owner> owner = owner_.lock();
+  context_.stalled.note_disconnected(owner->peer());
+  owner->disconnect(reason);
+  close();
+}
+
 void ResponseWriter::close() {
+  if (disk_ == Disk::kClosed) return;
   // The socket may linger for long. A spill that is under way releases its replies itself.
   if (std::exchange(disk_, Disk::kClosed) != Disk::kSpilling)
     pipeline_.release_replies(pipeline_.replies().sendable_count());

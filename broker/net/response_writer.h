@@ -27,6 +27,8 @@ class ResponseWriter final : private StalledOutput {
     virtual ~Owner() = default;
     /// The wait for the disk is over, so write() should be called again, but not before this returns.
     virtual void resume_writing() = 0;
+    /// Closes the socket at once.
+    virtual void disconnect(const char* reason) = 0;
     virtual const Peer& peer() const = 0;
   };
 
@@ -42,7 +44,7 @@ class ResponseWriter final : private StalledOutput {
   bool awaits_disk() const { return disk_ == Disk::kLoading || disk_ == Disk::kSpilling; }
   /// After an error: why records could not be read from their file. Empty if the socket failed.
   const std::string& read_failure() const { return read_failure_; }
-  /// Frees the unsent responses, and its part of the spill file. No write follows.
+  /// Frees the unsent responses, and its part of the spill file. No write follows. Further calls do nothing.
   void close();
 
  private:
@@ -67,6 +69,8 @@ class ResponseWriter final : private StalledOutput {
   void load_spilled();
   bool trim() override;
   void spill() override;
+  void disconnect(const char* reason) override;
+  std::size_t unsent_bytes() const override { return pipeline_.replies().first_unsent_bytes(); }
 
   Stream& stream_;
   RequestPipeline& pipeline_;

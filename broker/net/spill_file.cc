@@ -63,8 +63,8 @@ Result<std::vector<SpilledBlock>> SpillFile::write(std::span<const UnsentPiece> 
 
 Result<void> SpillFile::save(std::span<const UnsentPiece> pieces, std::vector<SpilledBlock>& blocks) {
   std::vector<PackedBlock> packed = pack_into_blocks(pieces);
-  TRY_DO(open());
   TRY_DO(grow(packed.size()));
+  TRY_DO(open());
   for (PackedBlock& each : packed) {
     each.copied.insert(each.copied.begin(), std::as_bytes(std::span(each.table)));
     std::uint32_t crc = 0;
@@ -79,20 +79,35 @@ Result<void> SpillFile::save(std::span<const UnsentPiece> pieces, std::vector<Sp
 Result<void> SpillFile::open() {
   if (file_) return protocol::ok();
   constexpr std::string_view kName = "responses.tmp";  // a crash may leave it behind, empty
-  TRY(directory_, open_directory_());
   TRY(auto created, directory_->open(kName, {.mode = storage::OpenMode::kCreate, .read_ahead = false}));
   TRY_DO(directory_->remove_file(kName));
   file_ = std::move(created);
   return protocol::ok();
 }
 
-Result<void> SpillFile::grow(std::size_t wanted_blocks) {
-  if (free_places_.size() >= wanted_blocks) return protocol::ok();
-  const std::size_t count = places_.size() + wanted_blocks;
+Result<std::int64_t> SpillFile::allowed_bytes() {
+  if (!directory_) {
+    TRY(directory_, open_directory_());
+  }
   TRY(const storage::DiskSpace space, directory_->space());
-  const std::uint64_t usable_bytes = space.available_bytes + ids_.size() * kSpillBlockBytes;
-  if (count * kSpillBlockBytes > std::min(kSpillBytesMax, usable_bytes / kSpillFreeSpaceDivisor))
+  const std::uint64_t usable_bytes = space.available_bytes + size_bytes();
+  const std::uint64_t left_bytes = std::max(kSpillLeftBytesMin, usable_bytes / kSpillLeftSpaceDivisor);
+  return static_cast<std::int64_t>(usable_bytes - std::min(usable_bytes, left_bytes));
+}
+
+Result<std::int64_t> SpillFile::fit_free_space() {
+  if (places_.empty()) return std::int64_t{0};
+  TRY(const std::int64_t allowed, allowed_bytes());
+  TRY_DO(shrink(std::max(places_.size(), static_cast<std::size_t>(allowed) / kSpillBlockBytes)));
+  return allowed - static_cast<std::int64_t>(size_bytes());
+}
+
+Result<void> SpillFile::grow(std::size_t wanted_blocks) {
+  const std::size_t count = std::max(places_.size() + wanted_blocks, ids_.size());
+  TRY(const std::int64_t allowed, allowed_bytes());
+  if (count * kSpillBlockBytes > std::min(kSpillBytesMax, static_cast<std::uint64_t>(allowed)))
     return storage::file_error(ENOSPC);
+  size_bytes_ = count * kSpillBlockBytes;
   for (std::size_t index = ids_.size(); index < count; ++index) free_places_.insert(index);
   ids_.resize(count);
   return protocol::ok();
@@ -131,20 +146,22 @@ Result<LoadedBlock> SpillFile::load(const SpilledBlock& block) {
 
 Result<void> SpillFile::release(std::span<const SpilledBlock> blocks) {
   for (const SpilledBlock& block : blocks) free_places_.insert(places_.extract(block.id).mapped());
-  if (!places_.empty()) return shrink();
+  if (!places_.empty()) return shrink(kSpillSizeFactorMax * places_.size());
   file_.reset();
   directory_.reset();
+  size_bytes_ = 0;
   ids_ = std::vector<std::uint64_t>();
   free_places_.clear();
   return protocol::ok();
 }
 
-Result<void> SpillFile::shrink() {
-  const std::size_t count_max = kSpillSizeFactorMax * places_.size();
+Result<void> SpillFile::shrink(std::size_t count_max) {
   if (ids_.size() <= count_max) return protocol::ok();
   for (; ids_.size() > count_max; ids_.pop_back())
     if (free_places_.erase(ids_.size() - 1) == 0) TRY_DO(move_last_block());
-  return file_->truncate(ids_.size() * kSpillBlockBytes);
+  TRY_DO(file_->truncate(ids_.size() * kSpillBlockBytes));
+  size_bytes_ = ids_.size() * kSpillBlockBytes;
+  return protocol::ok();
 }
 
 Result<void> SpillFile::move_last_block() {

@@ -89,14 +89,28 @@ TEST_F(SpillFileTest, ShrinksAroundTheBlocksInUseWhicheverCallFailsFirst) {
   }
 }
 
-TEST_F(SpillFileTest, LeavesMostOfTheFreeSpaceToTheLog) {
-  disk_.set_capacity(5 * kSpillBlockBytes * kSpillFreeSpaceDivisor / 2);
+TEST_F(SpillFileTest, LeavesSpaceForTheLogAndItsReserve) {
+  disk_.set_capacity(kSpillLeftBytesMin + 5 * kSpillBlockBytes / 2);
   const std::string block(kSpillBlockBytes - 100, 'x');
   const Blocks kept = write(block).value();
   EXPECT_TRUE(storage::is_disk_full(write(block + block)));
   EXPECT_TRUE(write(block).has_value());
   EXPECT_TRUE(storage::is_disk_full(write("x")));
   EXPECT_TRUE(read(kept) == block);
+}
+
+TEST_F(SpillFileTest, GivesUpItsFreePlacesFirstWhenTheDiskFillsUp) {
+  const std::string block(kSpillBlockBytes - 100, 'x');
+  const Blocks early = write(block).value();
+  const Blocks late = write(block).value();
+  ASSERT_TRUE(file_.release(early).has_value());
+  EXPECT_EQ(file_.size_bytes(), 2 * kSpillBlockBytes);
+  disk_.set_capacity(kSpillLeftBytesMin + 3 * kSpillBlockBytes / 2);
+  EXPECT_GT(file_.fit_free_space().value(), 0);
+  EXPECT_EQ(file_.size_bytes(), kSpillBlockBytes);
+  disk_.set_capacity(kSpillLeftBytesMin);
+  EXPECT_LT(file_.fit_free_space().value(), 0);
+  EXPECT_TRUE(read(late) == block);
 }
 
 TEST_F(SpillFileTest, KeepsNoBlockWhicheverChangeOfTheDiskFails) {

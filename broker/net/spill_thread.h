@@ -33,6 +33,8 @@ class SpillThread {
     });
   }
 
+  std::uint64_t file_bytes() const { return file_.size_bytes(); }
+
  private:
   SpillFile file_;
   bool has_failed_ = false;  // the last release; used on the thread

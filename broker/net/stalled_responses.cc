@@ -15,11 +15,12 @@ namespace braid::broker {
 
 StalledResponses::StalledResponses(boost::asio::io_context& loop, const protocol::Clock& clock,
                                    const ByteBudget& fetch_bytes, std::shared_ptr<SpillThread> spill)
-    : clock_(clock), fetch_bytes_(fetch_bytes), spill_(std::move(spill)), timer_(loop) {}
+    : clock_(clock), fetch_bytes_(fetch_bytes), spill_(std::move(spill)), space_watch_(loop, *spill_), timer_(loop) {}
 
 void StalledResponses::add(StalledOutput& output) {
   if (output.is_linked()) return;
   output.stalled_at = clock_.now();
+  output.sent_since_stall_bytes = 0;
   stalled_.push_back(output);
   check_soon();
 }
@@ -37,7 +38,11 @@ void StalledResponses::release_memory() {
   const protocol::Instant now = clock_.now();
   while (StalledOutput* const output = take_due(stalled_, now))
     if (output->trim()) trimmed_.push_back(*output);
-  const bool is_file_ready = !spilling_since_ && (!failed_at_ || now - *failed_at_ >= kSpillRetryDelay);
+  const bool has_failed = failed_at_ && now - *failed_at_ <= kSpillRetryDelay;
+  const bool hangs = spilling_since_ && now - *spilling_since_ >= kFetchMemoryExhaustedAfter;
+  while (StalledOutput* const output = (has_failed || hangs) && is_urgent(now) ? find_slowest(now) : nullptr)
+    output->disconnect("the client reads responses too slowly while fetch memory is exhausted");
+  const bool is_file_ready = !spilling_since_ && !has_failed;
   if (StalledOutput* const output = is_file_ready ? take_due(trimmed_, now) : nullptr) {
     spilling_since_ = now;
     output->spill();
@@ -48,10 +53,27 @@ void StalledResponses::release_memory() {
 StalledOutput* StalledResponses::take_due(Outputs& outputs, protocol::Instant now) {
   if (outputs.empty() || !is_memory_scarce()) return nullptr;
   StalledOutput& oldest = outputs.front();
-  const bool is_urgent = fetch_bytes_.is_short() && now >= fetches_advance_until_;
-  if (now - oldest.stalled_at < (is_urgent ? kSpillDelayWhileShort : kSpillDelay)) return nullptr;
+  if (now - oldest.stalled_at < (is_urgent(now) ? kSpillDelayWhileShort : kSpillDelay)) return nullptr;
   outputs.pop_front();
   return &oldest;
+}
+
+StalledOutput* StalledResponses::find_slowest(protocol::Instant now) {
+  const auto waiting = static_cast<std::int64_t>(std::max<std::size_t>(fetch_bytes_.waiting_count(), 1));
+  const std::chrono::milliseconds measurement =
+      std::max(kSlowReaderMeasurementMax / waiting, kSlowReaderMeasurementMin);
+  StalledOutput* slowest = nullptr;
+  std::chrono::duration<double> longest = kSlowReaderTimeLeftMax;
+  for (StalledOutput& output : trimmed_) {
+    if (now - output.stalled_at < measurement) continue;
+    const std::chrono::duration<double> left =
+        (now - output.stalled_at) *
+        (static_cast<double>(output.unsent_bytes()) / static_cast<double>(output.sent_since_stall_bytes + 1));
+    if (left <= longest) continue;
+    longest = left;
+    slowest = &output;
+  }
+  return slowest;
 }
 
 void StalledResponses::check_soon() {
@@ -87,9 +109,11 @@ bool StalledResponses::is_memory_exhausted(protocol::Instant now) const {
   return fetch_bytes_.is_short() && short_since_ && now - *short_since_ >= kFetchMemoryExhaustedAfter;
 }
 
-bool StalledResponses::must_close_slow_clients(protocol::Instant now) const {
-  const bool hangs = spilling_since_ && now - *spilling_since_ >= kFetchMemoryExhaustedAfter;
-  return is_memory_exhausted(now) && (failed_at_ || hangs);
+void StalledResponses::note_disconnected(const Peer& peer) {
+  ++disconnected_count_;
+  if (may_log(disconnection_logged_at_))
+    log(LogLevel::kWarning, "net", "disconnected a slow client because the temporary file cannot hold its responses",
+        {{"peer", host_and_port(peer.address, peer.port)}});
 }
 
 bool StalledResponses::may_log(std::optional<protocol::Instant>& logged_at) const {

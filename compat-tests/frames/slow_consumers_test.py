@@ -77,6 +77,7 @@ class SlowConsumers(SlowConsumerCase):
         self.check_others_are_served(CONSUMERS * per_connection)
         self.broker.logged("moved a slow client's responses to a temporary file")
         self.assertEqual(len(self.spill_files()), 1)
+        self.assertGreater(scrape(self.broker).sum("braid_spill_file_bytes"), len(BATCH))
         for consumer in consumers[1::2]:
             consumer.close()
         for consumer in consumers[::2]:
@@ -136,7 +137,8 @@ class WithoutTheTemporaryFile(SlowConsumerCase):
             eventually(lambda batches=count: self.used_bytes() >= batches * len(BATCH), "the response holds its memory")
         self.check_records(fetched(self.client.round_trip(fetch_request("other", 0, wait_ms=60_000, bytes_min=1)), "other")[1])
         self.broker.logged("cannot move a slow client's responses to a temporary file")
-        self.broker.logged("fetches are waiting for memory")
+        self.broker.logged("disconnected a slow client because the temporary file cannot hold its responses")
+        self.assertGreater(scrape(self.broker).sum("braid_slow_clients_disconnected_total"), 0)
         self.broker.logged("too slowly while fetch memory is exhausted")
 
 
