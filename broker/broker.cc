@@ -13,6 +13,7 @@
 #include "broker/metadata/cordoning.h"
 #include "broker/metadata/features.h"
 #include "broker/metadata/security_image.h"
+#include "broker/metadata/service/topic_capacity.h"
 #include "broker/monitoring.h"
 #include "broker/net/network.h"
 #include "broker/node_parts.h"
@@ -173,6 +174,7 @@ std::string Broker::Wiring::load_metadata() {
   std::string problem =
       run_step(cluster_ != nullptr ? cluster_->start_metadata(new_id) : parts_->metadata.start(new_id));
   if (!problem.empty() || shutdown_.is_stopping()) return problem;
+  warn_of_topic_memory(*parts_->metadata.image());
   facts_.cluster_id = parts_->metadata.state().cluster_id();
   if (!settings_.cluster_id.empty() && settings_.cluster_id != facts_.cluster_id &&
       !is_cluster_id_for_new_data_only(config_))

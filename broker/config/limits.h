@@ -19,10 +19,20 @@ inline constexpr std::int64_t kPlannedBufferStepsMin = 32;
 /// The deep pipelines of all event loops together get the limit divided by this.
 inline constexpr std::int64_t kPipelineMemoryDivisor = 8;
 
+/// One response other than that of a fetch may take the limit divided by this, up to the maximum. A small request can
+/// multiply its response by repeating a name.
+inline constexpr std::int64_t kResponseMemoryDivisor = 4;
+inline constexpr std::int64_t kResponseMemoryBytesMax = std::int64_t{256} << 20;
+
+/// Beyond its partitions, a topic with its own configuration takes as much memory as this many partitions.
+inline constexpr std::int64_t kTopicMemoryInPartitions = 2;
+
 /// The broker uses one CPU for this much memory. Each brings a loop, a worker and a reader, which keep free blocks,
 /// a decompressor and a stack of about the second size each.
 inline constexpr std::int64_t kMemoryBytesPerCpu = std::int64_t{64} << 20;
 inline constexpr std::int64_t kMemoryBytesPerThread = std::int64_t{4} << 20;
+/// The stack of each thread under a small limit. `ulimit -d` and `-v` count all of a stack, which has 8 MiB by default.
+inline constexpr std::size_t kSmallThreadStackBytes = std::size_t{1} << 20;
 /// One long read must not delay all others of its disk.
 inline constexpr std::int64_t kPlannedReadersMin = 2;
 

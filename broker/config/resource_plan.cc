@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 #include <malloc.h>
+#include <pthread.h>
 
 #include <algorithm>
 #include <cstdlib>
@@ -14,6 +15,7 @@
 #include "broker/limits.h"
 #include "broker/runtime/large_block_pool.h"
 #include "broker/runtime/thread_plan.h"
+#include "protocol/base/check.h"
 #include "storage/cleaner/survey/policy.h"
 #include "storage/limits.h"
 
@@ -41,6 +43,8 @@ class ResourcePlanner {
     raised_keys_.clear();
     size_buffers();
     size_threads();
+    plan_.response_bytes =
+        static_cast<std::size_t>(std::min(limits_.memory_bytes / kResponseMemoryDivisor, kResponseMemoryBytesMax));
     count_largest_request();
     plan_.estimated_bytes += kIdleBrokerBytes;
     if (plan_.estimated_bytes > static_cast<double>(limits_.memory_bytes)) warn_of_excess();
@@ -118,6 +122,7 @@ class ResourcePlanner {
                  static_cast<std::size_t>(std::max(affordable_cpus_ / directories_, kPlannedReadersMin)));
     // The allocator would give each thread an arena, and free memory in one arena is of no use to the others.
     if (scale_ < 1 || cpus_ < all_cpus) plan_.malloc_arena_count = static_cast<int>(std::max<std::size_t>(cpus_, 2));
+    if (scale_ < 1) plan_.thread_stack_bytes = kSmallThreadStackBytes;
 
     const auto pipelines_bytes = static_cast<std::size_t>(limits_.memory_bytes / kPipelineMemoryDivisor);
     plan_.pipeline_bytes =
@@ -174,6 +179,13 @@ bool has_arena_setting() {
          (tunables != nullptr && std::string_view(tunables).find("arena_max") != std::string_view::npos);
 }
 
+void set_default_stack_size(std::size_t bytes) {
+  pthread_attr_t attributes;
+  const bool is_set = ::pthread_attr_init(&attributes) == 0 && ::pthread_attr_setstacksize(&attributes, bytes) == 0 &&
+                      ::pthread_setattr_default_np(&attributes) == 0 && ::pthread_attr_destroy(&attributes) == 0;
+  protocol::check(is_set, "the system takes a stack size above its minimum");
+}
+
 }  // namespace
 
 ResourcePlan plan_resources(const Config& config, const ResourceLimits& limits) {
@@ -185,6 +197,7 @@ const ResourcePlan& resource_plan() { return process_resource_plan(); }
 void adopt_resource_plan(ResourcePlan plan) {
   // If the allocator does not take the setting, it merely keeps more memory.
   if (plan.malloc_arena_count > 0 && !has_arena_setting()) ::mallopt(M_ARENA_MAX, plan.malloc_arena_count);
+  if (plan.thread_stack_bytes > 0) set_default_stack_size(plan.thread_stack_bytes);
   LargeBlockPool::shared().set_capacity(plan.block_pool_bytes);
   process_resource_plan() = std::move(plan);
 }

@@ -11,11 +11,20 @@ from harness.broker import SANITIZED, Broker
 from harness.group_calls import GroupClient, refusal
 from harness.http_pages import get
 from harness.records_on_the_wire import create_topic, delete_topic, fetch_request
+from harness.server_process import reserve_port
 from harness.wire import Client, api_versions
 
 INVALID_COMMIT_OFFSET_SIZE, POLICY_VIOLATION = 28, 44
 MIB = 1 << 20
 LONG_POLL = fetch_request("t", 0, wait_ms=3_600_000, bytes_min=1)
+
+
+class DataLimitedBroker(Broker):
+    def __init__(self) -> None:
+        super().__init__({"listeners": f"PLAINTEXT://127.0.0.1:{reserve_port()}"})
+
+    def command(self) -> list[str]:
+        return ["prlimit", f"--data={128 * MIB}", *super().command()]
 
 
 class PartitionLimits(unittest.TestCase):
@@ -41,6 +50,31 @@ class PartitionLimits(unittest.TestCase):
         with Broker() as broker, Client(broker.port) as client:
             resource.prlimit(broker.process.pid, resource.RLIMIT_DATA, (384 * MIB, 384 * MIB))
             self.assertIn(b"limit of 98304 partitions", client.round_trip(create_topics({"t": 100_000})))
+
+    @unittest.skipIf(SANITIZED, "sanitizers need unlimited address space")
+    def test_a_small_memory_limit_refuses_topics_and_opens_a_directory_with_more(self):
+        def create(first, count):
+            with Client(broker.port) as client:
+                return topic_errors(client.round_trip(create_topics({f"t{number}": 1 for number in range(first, first + count)})))
+
+        def restart(**settings):
+            broker.stop()
+            broker.process.stdout.close()
+            broker.settings.update(settings)
+            broker.start()
+
+        admitted = 128 * MIB // (3 * 4096)
+        with DataLimitedBroker() as broker:
+            errors = [error for first in range(0, 12_000, 1000) for error in create(first, 1000)]
+            self.assertEqual(errors, [0] * admitted + [POLICY_VIOLATION] * (12_000 - admitted))
+            restart(**{"max.broker.partitions": 12_000})
+            self.assertNotIn("the topics need", broker.log())
+            self.assertEqual(create(admitted, 12_001 - admitted), [0] * (12_000 - admitted) + [POLICY_VIOLATION])
+            restart(**{"max.broker.partitions": 0})
+            broker.logged("the topics need a memory limit of 141 MiB, but it is 128 MiB")
+            with Client(broker.port) as client:
+                delete_topic(client, "t0")
+            self.assertEqual(create(0, 1), [POLICY_VIOLATION])
 
     @unittest.skipIf(SANITIZED, "sanitizers need unlimited address space")
     def test_running_out_of_memory_is_reported(self):

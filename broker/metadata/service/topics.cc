@@ -6,19 +6,18 @@
 
 #include "broker/limits.h"
 #include "broker/logging/log.h"
-#include "broker/logging/warn_once.h"
 #include "broker/metadata/config_rules.h"
 #include "broker/metadata/limits.h"
 #include "broker/metadata/metadata_topic.h"
 #include "broker/metadata/mirror_records.h"
 #include "broker/metadata/service/restored_topic.h"
+#include "broker/metadata/service/topic_capacity.h"
 #include "broker/metadata/topics/replica_assignment.h"
 #include "broker/metadata/topics/schedule_rules.h"
 #include "broker/metadata/topics/topic_removal.h"
 #include "broker/metadata/topics/topic_validation.h"
 #include "broker/metadata/topics/view_rules.h"
 #include "broker/runtime/random_uuid.h"
-#include "broker/runtime/resource_limits.h"
 #include "broker/runtime/spawn.h"
 #include "storage/errors.h"
 #include "storage/relocation/relocation_catalog.h"
@@ -74,12 +73,6 @@ TopicOutcome unknown_topic() {
   return topic_error(ErrorCode::kUnknownTopicOrPartition, "This server does not host this topic-partition.");
 }
 
-std::int64_t broker_partitions_max(const Config& broker) {
-  if (const std::int64_t configured = broker.integer("max.broker.partitions"); configured > 0) return configured;
-  static const std::int64_t kByMemory = read_resource_limits().memory_bytes / kMemoryBytesPerPartition;
-  return kByMemory;
-}
-
 void log_topic(std::string_view message, const TopicImage& topic) {
   log(LogLevel::kInfo, "metadata", message,
       {{"topic", topic.name},
@@ -116,14 +109,10 @@ void Topics::metadata_changed(const MetadataChange& change) {
   }
 }
 
-std::optional<TopicOutcome> Topics::capacity_objection(std::int64_t added) const {
-  const auto image = metadata_.state().image();
-  const std::int64_t limit = broker_partitions_max(*image->broker);
-  if (static_cast<std::int64_t>(image->partition_count) + added <= limit) return std::nullopt;
-  warn_once("metadata", "refused to create partitions above max.broker.partitions", {{"limit", std::to_string(limit)}});
-  return topic_error(ErrorCode::kPolicyViolation,
-                     "The broker would exceed its limit of " + std::to_string(limit) +
-                         " partitions (max.broker.partitions). By default, that limit follows its memory.");
+std::optional<TopicOutcome> Topics::capacity_objection(std::int64_t added_topics, std::int64_t added_partitions) const {
+  std::optional<std::string> excess = find_capacity_excess(*metadata_.state().image(), added_topics, added_partitions);
+  if (!excess) return std::nullopt;
+  return topic_error(ErrorCode::kPolicyViolation, *std::move(excess));
 }
 
 std::optional<TopicOutcome> Topics::name_objection(const std::string& name) const {
@@ -163,7 +152,7 @@ std::optional<TopicOutcome> Topics::objection(const NewTopic& wanted) const {
   if (auto no = placement_error(*image, requested_replication_factor(wanted, *image), wanted.assignments, excluded))
     return no;
   if (is_internal_topic(wanted.name)) return std::nullopt;  // consumer groups must work on a full broker too
-  return capacity_objection(partitions);
+  return capacity_objection(1, partitions);
 }
 
 TopicImage Topics::planned(const NewTopic& wanted) const {
@@ -257,7 +246,7 @@ std::optional<TopicOutcome> Topics::growth_objection(std::string_view name, std:
   if (auto no = placement_error(*image, replication_factor_of(*image, *topic),
                                 assignments.value_or(ReplicaAssignments{}), excluded_brokers(*image, name)))
     return no;
-  return capacity_objection(added * (1 + std::ssize(views_of(*image, name))));
+  return capacity_objection(0, added * (1 + std::ssize(views_of(*image, name))));
 }
 
 asio::awaitable<TopicOutcome> Topics::grow(std::string name, std::int32_t partition_count,

@@ -83,8 +83,8 @@ class Topics {
   const PartitionEvents& events() const { return events_; }
 
  private:
-  /// POLICY_VIOLATION if `added` more partitions would exceed max.broker.partitions.
-  std::optional<TopicOutcome> capacity_objection(std::int64_t added) const;
+  /// POLICY_VIOLATION if these further topics and partitions would exceed max.broker.partitions.
+  std::optional<TopicOutcome> capacity_objection(std::int64_t added_topics, std::int64_t added_partitions) const;
   TopicImage planned(const NewTopic& wanted) const;
   void metadata_changed(const MetadataChange& change);
 
