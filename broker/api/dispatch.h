@@ -51,7 +51,7 @@ class Dispatcher {
   const BrokerFacts& broker_;
   Node& node_;
   const std::shared_ptr<ByteBudget> pipeline_bytes_;
-  protocol::Arena arena_;  // of the request being handled
+  protocol::Arena arena_{request_arena_bytes_max()};  // of the request being handled
   LoopTools tools_;
   RequestCounters counters_;
 };

@@ -8,14 +8,18 @@ namespace braid::broker {
 /// Partitions that one CreateTopics, CreatePartitions or Metadata request may create. Kafka allows 10,000.
 inline constexpr std::int64_t kNewPartitionsPerRequestMax = 200'000;
 
-/// Memory for one DescribeConfigs or DescribeGroups response, which a small request can multiply by repeating a name.
-inline constexpr std::size_t kAdminResponseMemoryBytesMax = std::size_t{256} << 20;
+/// A response about many groups is built in blocks of this size. The lane serves other requests after each, which takes
+/// about a millisecond.
+inline constexpr std::size_t kResponsePieceBytes = std::size_t{64} << 10;
+
+/// The memory that building a Metadata response takes for each partition, if each has a topic of its own.
+inline constexpr std::size_t kMetadataResponseBytesPerPartition = 320;
 
 /// Resources in one DescribeConfigs request. This bounds the time for which it occupies an event loop.
 inline constexpr std::size_t kDescribedResourcesMax = 250'000;
 
-/// An event loop describes this many partitions in about a millisecond. A worker encodes larger Metadata and
-/// OffsetFetch responses.
+/// An event loop describes this many partitions in about a millisecond. A worker encodes larger Metadata
+/// responses, and those of OffsetFetch for one group.
 inline constexpr std::size_t kPartitionsDescribedOnLoopMax = 5000;
 
 }  // namespace braid::broker

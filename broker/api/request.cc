@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "broker/config/resource_plan.h"
+#include "protocol/base/limits.h"
+
 namespace braid::broker {
 
 const AdvertisedAddress& BrokerFacts::address_for(std::string_view listener) const {
@@ -9,6 +12,10 @@ const AdvertisedAddress& BrokerFacts::address_for(std::string_view listener) con
   const auto found = std::ranges::find(addresses, listener, &AdvertisedAddress::listener);
   return found != addresses.end() ? *found : addresses.front();
 }
+
+std::size_t response_bytes_max() { return resource_plan().response_bytes; }
+
+std::size_t request_arena_bytes_max() { return std::min(protocol::kArenaBytesMax, response_bytes_max()); }
 
 std::size_t reply_header_bytes(const ReplyHead& head) {
   const bool with_tags = head.api->response_header_version(head.version) == 1;

@@ -143,6 +143,10 @@ Reply make_reply(const ReplyHead& head, Message message) {
 inline constexpr std::string_view kRequestTooLarge =
     "the request or its response exceeds the per-request limit; split it into smaller requests";
 
+/// The memory that one response may take, and the bound of one request's arena. Both follow the memory limit.
+std::size_t response_bytes_max();
+std::size_t request_arena_bytes_max();
+
 /// A request that outlives its frame, for handlers that wait. Owned by whoever answers it.
 template <class Message>
 struct KeptRequest {
@@ -152,7 +156,7 @@ struct KeptRequest {
   std::string client_id;
   protocol::Bytes body;
   ByteShare held;
-  protocol::Arena arena;  // its arrays, and what the answer needs
+  protocol::Arena arena{request_arena_bytes_max()};  // its arrays, and what the answer needs
   Message message;
 
   template <class Response>
@@ -178,6 +182,7 @@ protocol::Result<std::unique_ptr<KeptRequest<Message>>> keep(const RequestContex
   kept->held.become(kept->body.size());
   protocol::Reader in(kept->body);
   TRY_DO(protocol::decode(in, context.version(), kept->arena, kept->message));
+  kept->held.become(kept->body.size() + kept->arena.used_bytes());
   kept->promise = context.promise();
   return kept;
 }

@@ -65,7 +65,7 @@ bool Arena::next_chunk(std::size_t bytes) {
   while (next < chunks_.size() && chunks_[next].memory.size() < bytes) ++next;
   if (next >= chunks_.size()) {
     const std::size_t doubled = chunks_.empty() ? kArenaFirstChunkBytes : 2 * chunks_.back().memory.size();
-    const std::size_t size_bytes = std::max(bytes, std::min(doubled, bytes_max_));
+    const std::size_t size_bytes = std::max(bytes, std::min(doubled, bytes_max_ - used_bytes_));
     chunks_.push_back({RecycledBytes(size_bytes)});
     next = chunks_.size() - 1;
   }

@@ -5,8 +5,6 @@
 #include <optional>
 #include <utility>
 
-#include "broker/api/limits.h"
-
 namespace braid::broker {
 namespace {
 
@@ -74,7 +72,7 @@ bool DescribeConfigsEncoder::too_large() const {
   constexpr std::size_t kFrameBytesMax = std::numeric_limits<std::int32_t>::max();
   const std::size_t memory_bytes =
       reply_.frame.size() + reply_.holes.size() * sizeof(protocol::Hole) + entry_memory_bytes_;
-  return memory_bytes > kAdminResponseMemoryBytesMax || reply_.frame.size() + hole_bytes_ > kFrameBytesMax;
+  return memory_bytes > response_bytes_max() || reply_.frame.size() + hole_bytes_ > kFrameBytesMax;
 }
 
 Reply DescribeConfigsEncoder::finish() && {

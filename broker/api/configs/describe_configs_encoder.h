@@ -31,7 +31,7 @@ class DescribeConfigsEncoder {
   std::vector<Entry> encode_entries(const std::vector<ConfigLine>& lines);
   /// Appends the result for the request's next resource. `entries` take the place of `result.configs`, which is empty.
   void add(const ResourceResult& result, std::span<const Entry* const> entries);
-  /// Whether the response exceeds kAdminResponseMemoryBytesMax or the largest frame. It must then be abandoned.
+  /// Whether the response exceeds response_bytes_max() or the largest frame. It must then be abandoned.
   bool too_large() const;
   Reply finish() &&;
 

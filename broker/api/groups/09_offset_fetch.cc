@@ -18,6 +18,7 @@
 #include "broker/api/groups/group_request.h"
 #include "broker/api/later.h"
 #include "broker/api/limits.h"
+#include "broker/api/piecewise_response.h"
 #include "broker/runtime/workers.h"
 #include "protocol/messages/09_offset_fetch.h"
 
@@ -52,41 +53,34 @@ struct AskedGroup {
   std::int32_t member_epoch = -1;
 };
 
-std::vector<AskedGroup> groups_of(const OffsetFetchRequest& request, std::int16_t version) {
-  std::vector<AskedGroup> groups;
-  const auto add = [&groups](std::string_view id, const auto& topics) {
-    AskedGroup& group = groups.emplace_back();
-    group.id = id;
-    if (!topics) return;
-    group.topics.emplace();
-    for (const auto& topic : *topics) {
-      AskedTopic& asked = group.topics->emplace_back();
-      asked.name = topic.name;
-      if constexpr (requires { topic.topic_id; }) asked.id = topic.topic_id;
-      asked.partitions = topic.partition_indexes;
-    }
-  };
-  if (version < kGroupsFrom) {
-    add(request.group_id, request.topics);
-  } else {
-    for (const auto& group : request.groups) {
-      add(group.group_id, group.topics);
-      groups.back().member_id = group.member_id;
-      groups.back().member_epoch = group.member_epoch;
-    }
+template <class Group>
+AskedGroup asked_group(const Group& group) {
+  AskedGroup asked;
+  asked.id = group.group_id;
+  if constexpr (requires { group.member_id; }) {
+    asked.member_id = group.member_id;
+    asked.member_epoch = group.member_epoch;
   }
-  return groups;
+  if (!group.topics) return asked;
+  asked.topics.emplace();
+  for (const auto& topic : *group.topics) {
+    AskedTopic& added = asked.topics->emplace_back();
+    added.name = topic.name;
+    if constexpr (requires { topic.topic_id; }) added.id = topic.topic_id;
+    added.partitions = topic.partition_indexes;
+  }
+  return asked;
 }
 
 /// Builds what is told of one group; its memory is the arena's.
 class GroupOffsets {
  public:
-  GroupOffsets(const MetadataImage& image, KeptRequest<OffsetFetchRequest>& request)
+  GroupOffsets(const MetadataImage& image, const KeptRequest<OffsetFetchRequest>& request, protocol::Arena& arena)
       : image_(image),
         permissions_(request.client.permissions),
         by_id_(request.head.version >= kTopicIdsFrom),
         require_stable_(request.message.require_stable),
-        arena_(request.arena) {}
+        arena_(arena) {}
 
   /// Every partition that was asked, with the same error.
   std::span<const ToldTopic> failed(const std::vector<AskedTopic>& asked, ErrorCode error) {
@@ -129,7 +123,7 @@ class GroupOffsets {
     std::size_t count = 0;
     for (const auto& [name, committed] : known->offsets) {
       if (!permissions_.allows(AclOperation::kDescribe, topic_resource(name))) continue;
-      const TopicImage* const topic = image_.find(name);
+      const TopicImage* const topic = by_id_ ? image_.find(name) : nullptr;
       if (by_id_ && topic == nullptr) continue;  // it has no id to be named by
       if (count == told.size()) break;           // the arena is exhausted, and the answer fails
       ToldTopic& each = told[count++];
@@ -194,60 +188,71 @@ void tell_as_one(const ToldGroup& group, OffsetFetchResponse& response, protocol
   response.error_code = group.error_code;
 }
 
-std::size_t partition_count_of(std::span<const ToldGroup> groups) {
+std::size_t partition_count_of(const ToldGroup& group) {
   std::size_t count = 0;
-  for (const ToldGroup& group : groups)
-    for (const ToldTopic& topic : group.topics) count += topic.partitions.size();
+  for (const ToldTopic& topic : group.topics) count += topic.partitions.size();
   return count;
 }
 
-boost::asio::awaitable<void> fetch(Node& node, std::unique_ptr<KeptRequest<OffsetFetchRequest>> request) {
-  const std::int16_t version = request->head.version;
-  const std::vector<AskedGroup> asked = groups_of(request->message, version);
-  std::vector<ToldGroup> told(asked.size());
-  const protocol::Instant deadline = node.groups.deadline();
-  for (std::size_t i = 0; i < asked.size(); ++i) {
-    if (request->arena.exhausted()) co_return request->refuse_as_too_large();
-    told[i].group_id = asked[i].id;
-    GroupCoordinator::Access access;
-    access.error = ErrorCode::kGroupAuthorizationFailed;
-    if (request->client.permissions.authorize(AclOperation::kDescribe, group_resource(asked[i].id)))
-      access = co_await node.groups.access(asked[i].id, deadline);
-    const auto image = node.metadata.image();
-    GroupOffsets offsets(*image, *request);
-    ErrorCode error = access.error;
-    if (access.log != nullptr) {
-      const DurableGroups& known = access.log->machine().durable();
-      told[i].topics =
-          asked[i].topics ? offsets.asked(*asked[i].topics, asked[i].id, known) : offsets.all(asked[i].id, known);
-      const ErrorCode fenced =
-          access.log->machine().offsets().check_fetch(asked[i].id, asked[i].member_id, asked[i].member_epoch);
-      error = co_await access.log->committed_by(deadline);
-      if (error == ErrorCode::kNone) error = fenced;
-    }
-    if (error == ErrorCode::kNone) continue;
-    told[i].error_code = error;
-    const bool at_partitions = version < kTopLevelErrorFrom && asked[i].topics;
-    told[i].topics = at_partitions ? offsets.failed(*asked[i].topics, error) : std::span<const ToldTopic>();
+/// The result lives in `arena`.
+boost::asio::awaitable<ToldGroup> fetch_group(Node& node, const KeptRequest<OffsetFetchRequest>& request,
+                                              AskedGroup asked, protocol::Arena& arena, protocol::Instant deadline) {
+  ToldGroup told{asked.id};
+  GroupCoordinator::Access access;
+  access.error = ErrorCode::kGroupAuthorizationFailed;
+  if (request.client.permissions.authorize(AclOperation::kDescribe, group_resource(asked.id)))
+    access = co_await node.groups.access(asked.id, deadline);
+  const auto image = node.metadata.image();
+  GroupOffsets offsets(*image, request, arena);
+  told.error_code = access.error;
+  if (access.log != nullptr) {
+    const DurableGroups& known = access.log->machine().durable();
+    told.topics = asked.topics ? offsets.asked(*asked.topics, asked.id, known) : offsets.all(asked.id, known);
+    const ErrorCode fenced = access.log->machine().offsets().check_fetch(asked.id, asked.member_id, asked.member_epoch);
+    told.error_code = co_await access.log->committed_by(deadline);
+    if (told.error_code == ErrorCode::kNone) told.error_code = fenced;
   }
+  if (told.error_code == ErrorCode::kNone) co_return told;
+  const bool at_partitions = request.head.version < kTopLevelErrorFrom && asked.topics;
+  told.topics = at_partitions ? offsets.failed(*asked.topics, told.error_code) : std::span<const ToldTopic>();
+  co_return told;
+}
+
+boost::asio::awaitable<void> fetch_one(Node& node, std::unique_ptr<KeptRequest<OffsetFetchRequest>> request) {
+  auto fetching = fetch_group(node, *request, asked_group(request->message), request->arena, node.groups.deadline());
+  const ToldGroup told = co_await std::move(fetching);
   const auto respond = [&] {
     OffsetFetchResponse response;
-    if (version < kGroupsFrom) {
-      tell_as_one(told.front(), response, request->arena);
-    } else {
-      response.groups = told;
-    }
+    tell_as_one(told, response, request->arena);
     request->reply(response);
   };
   if (partition_count_of(told) <= kPartitionsDescribedOnLoopMax) co_return respond();
   co_await node.workers.finish(node.lane.loop(), respond);
 }
 
+boost::asio::awaitable<void> fetch_many(Node& node, std::unique_ptr<KeptRequest<OffsetFetchRequest>> request) {
+  PiecewiseResponse response(node, request->head, OffsetFetchResponse(), request->message.groups.size());
+  protocol::Arena arena(request_arena_bytes_max());
+  const protocol::Instant deadline = node.groups.deadline();
+  for (const OffsetFetchRequest::Group& group : request->message.groups) {
+    auto fetching = fetch_group(node, *request, asked_group(group), arena, deadline);
+    const ToldGroup told = co_await std::move(fetching);
+    if (arena.exhausted()) co_return request->refuse_as_too_large();
+    auto adding = response.add(OffsetFetchResponse{.groups = {&told, 1}});
+    arena.reset();
+    const bool fits = co_await std::move(adding);
+    if (!fits) co_return request->refuse_as_too_large();
+  }
+  request->promise.complete(std::move(response).finish());
+}
+
 }  // namespace offset_fetch_api
 }  // namespace
 
 protocol::Result<Answer> answer_offset_fetch(RequestContext& context) {
-  return answer_later<OffsetFetchRequest>(context, offset_fetch_api::fetch);
+  namespace own = offset_fetch_api;
+  return answer_later<OffsetFetchRequest>(context,
+                                          context.version() < own::kGroupsFrom ? own::fetch_one : own::fetch_many);
 }
 
 }  // namespace braid::broker

@@ -6,7 +6,6 @@
 // - 3 authorised operations, where there is no error; 4 instance ids.
 #include "broker/api/handlers.h"
 
-#include <deque>
 #include <memory>
 #include <string>
 #include <utility>
@@ -14,7 +13,7 @@
 
 #include "broker/api/groups/group_request.h"
 #include "broker/api/later.h"
-#include "broker/api/limits.h"
+#include "broker/api/piecewise_response.h"
 #include "broker/config/excerpt.h"
 #include "protocol/messages/15_describe_groups.h"
 
@@ -49,50 +48,46 @@ void tell(const DescribedGroup& group, std::vector<ToldMember>& members, Told& t
   told.members = members;
 }
 
-/// The memory that describing `group` takes: its copy, and the same bytes again in the encoded response.
-std::size_t memory_bytes_of(const DescribedGroup& group) {
-  std::size_t bytes = sizeof group + group.protocol_type.size() + group.protocol_name.size();
-  for (const DescribedMember& member : group.members) {
-    bytes += sizeof member + member.member_id.size() + member.client_id.size() + member.metadata.size() +
-             member.assignment.size();
-    if (member.instance_id) bytes += member.instance_id->size();
+/// Returns false if the response has become too large.
+boost::asio::awaitable<bool> add_group(Node& node, const KeptRequest<DescribeGroupsRequest>& request,
+                                       std::string_view id, protocol::Instant deadline, PiecewiseResponse& response) {
+  const Permissions& permissions = request.client.permissions;
+  GroupCoordinator::Access access;
+  access.error = ErrorCode::kGroupAuthorizationFailed;
+  if (permissions.authorize(AclOperation::kDescribe, group_resource(id)))
+    access = co_await node.groups.access(id, deadline);
+  Told told;
+  told.group_id = id;
+  told.error_code = access.error;
+  DescribedGroup group;
+  std::vector<ToldMember> members;
+  std::string message;
+  if (access.log != nullptr) {
+    group = access.log->machine().describe(id);
+    const bool exists = access.log->machine().groups().exists(id);
+    told.error_code = co_await access.log->committed_by(deadline);
+    if (told.error_code == ErrorCode::kNone) tell(group, members, told);
+    if (told.error_code == ErrorCode::kNone && group.state == GroupState::kDead &&
+        request.head.version >= kNotFoundFrom) {
+      message = "Group " + excerpt(id) + (exists ? " is not a classic group." : " not found.");
+      told.error_code = ErrorCode::kGroupIdNotFound;
+      told.error_message = message;
+    }
+    if (request.message.include_authorized_operations && told.error_code == ErrorCode::kNone)
+      told.authorized_operations = permissions.operations(group_resource(id));
   }
-  return 2 * bytes;
+  auto adding = response.add(DescribeGroupsResponse{.groups = {&told, 1}});
+  co_return co_await std::move(adding);
 }
 
 boost::asio::awaitable<void> describe(Node& node, std::unique_ptr<KeptRequest<DescribeGroupsRequest>> request) {
-  const DescribeGroupsRequest& asked = request->message;
-  std::vector<Told> all;
-  std::deque<DescribedGroup> groups;
-  std::deque<std::vector<ToldMember>> members;
+  PiecewiseResponse response(node, request->head, DescribeGroupsResponse(), request->message.groups.size());
   const protocol::Instant deadline = node.groups.deadline();
-  std::size_t memory_bytes = 0;
-  for (const std::string_view id : asked.groups) {
-    Told& told = all.emplace_back();
-    told.group_id = id;
-    told.error_code = ErrorCode::kGroupAuthorizationFailed;
-    if (!request->client.permissions.authorize(AclOperation::kDescribe, group_resource(id))) continue;
-    const GroupCoordinator::Access access = co_await node.groups.access(id, deadline);
-    told.error_code = access.error;
-    if (access.log == nullptr) continue;
-    const DescribedGroup& group = groups.emplace_back(access.log->machine().describe(id));
-    const bool exists = access.log->machine().groups().exists(id);
-    memory_bytes += memory_bytes_of(group);
-    if (memory_bytes > kAdminResponseMemoryBytesMax) co_return request->refuse_as_too_large();
-    told.error_code = co_await access.log->committed_by(deadline);
-    if (told.error_code != ErrorCode::kNone) continue;
-    tell(group, members.emplace_back(), told);
-    if (group.state == GroupState::kDead && request->head.version >= kNotFoundFrom) {
-      told.error_code = ErrorCode::kGroupIdNotFound;
-      told.error_message =
-          request->arena.copy("Group " + excerpt(id) + (exists ? " is not a classic group." : " not found."));
-    }
-    if (asked.include_authorized_operations && told.error_code == ErrorCode::kNone)
-      told.authorized_operations = request->client.permissions.operations(group_resource(id));
+  for (const std::string_view id : request->message.groups) {
+    const bool fits = co_await add_group(node, *request, id, deadline, response);
+    if (!fits) co_return request->refuse_as_too_large();
   }
-  DescribeGroupsResponse response;
-  response.groups = all;
-  request->reply(response);
+  request->promise.complete(std::move(response).finish());
 }
 
 }  // namespace describe_groups_api

@@ -6,9 +6,12 @@
 #include <optional>
 #include <span>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "broker/api/groups/group_request.h"
 #include "broker/api/later.h"
+#include "broker/api/piecewise_response.h"
 
 /// The handling that ConsumerGroupDescribe, ShareGroupDescribe and StreamsGroupDescribe share. `Api` has:
 ///
@@ -48,14 +51,21 @@ boost::asio::awaitable<void> serve_describe_request(Node& node,
                                                     std::unique_ptr<KeptRequest<typename Api::Message>> request) {
   using Response = typename Api::Response;
   using Description = typename Response::DescribedGroup;
-  const std::span<const std::string_view> ids = request->message.group_ids;
-  const std::span<Description> groups = request->arena.template array<Description>(ids.size());
+  // The arena is reused for each group, and the list of ids is in it.
+  const std::vector<std::string_view> ids(request->message.group_ids.begin(), request->message.group_ids.end());
+  request->message.group_ids = ids;
+  PiecewiseResponse response(node, request->head, Response(), ids.size());
   const protocol::Instant deadline = node.groups.deadline();
-  for (std::size_t i = 0; i < groups.size() && !request->arena.exhausted(); ++i) {
-    groups[i] = co_await describe_typed_group<Api>(node, *request, ids[i], deadline);
-    groups[i].group_id = ids[i];
+  for (const std::string_view id : ids) {
+    Description group = co_await describe_typed_group<Api>(node, *request, id, deadline);
+    if (request->arena.exhausted()) co_return request->refuse_as_too_large();
+    group.group_id = id;
+    auto adding = response.add(Response{.groups = {&group, 1}});
+    request->arena.reset();
+    const bool fits = co_await std::move(adding);
+    if (!fits) co_return request->refuse_as_too_large();
   }
-  request->reply(Response{.groups = groups});
+  request->promise.complete(std::move(response).finish());
 }
 
 }  // namespace braid::broker

@@ -5,12 +5,12 @@
 // - 1 adds the lag: the offsets from the start to the high watermark that are not complete (KIP-1226).
 #include "broker/api/handlers.h"
 
-#include <deque>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "broker/api/later.h"
-#include "broker/api/limits.h"
+#include "broker/api/piecewise_response.h"
 #include "broker/api/share/share_progress.h"
 #include "broker/api/share/share_request.h"
 #include "broker/coordinator/groups/group_coordinator.h"
@@ -47,11 +47,12 @@ struct Described {
 
 /// Returns false if the partitions would take too much memory.
 bool list_named(const Node& node, const Request& request, const Message::Group& group,
-                std::vector<ShareProgress>& partitions, std::size_t& memory_bytes) {
+                std::vector<ShareProgress>& partitions) {
+  std::size_t memory_bytes = 0;
   const auto image = node.metadata.image();
   for (const Message::Topic& named : *group.topics) {
     memory_bytes += named.partitions.size() * (sizeof(ShareProgress) + named.topic_name.size() + group.group_id.size());
-    if (memory_bytes > kAdminResponseMemoryBytesMax) return false;
+    if (memory_bytes > response_bytes_max()) return false;
     ShareProgress entry{std::string(named.topic_name)};
     if (!request.client.permissions.authorize(AclOperation::kDescribe, topic_resource(named.topic_name))) {
       entry.error = ErrorCode::kTopicAuthorizationFailed;
@@ -79,26 +80,24 @@ boost::asio::awaitable<ErrorCode> list_all(Node& node, const Request& request, s
 }
 
 boost::asio::awaitable<void> serve(Node& node, std::unique_ptr<Request> request) {
-  std::deque<Described> described;
-  std::vector<Response::Group> groups;
-  std::size_t memory_bytes = 0;
+  PiecewiseResponse response(node, request->head, Response(), request->message.groups.size());
   for (const Message::Group& group : request->message.groups) {
     ErrorCode error = check_share_request(node, request->client, AclOperation::kDescribe, group.group_id).error;
-    std::vector<ShareProgress>& partitions = described.emplace_back().progress;
+    Described described;
+    std::vector<ShareProgress>& partitions = described.progress;
     if (error == ErrorCode::kNone && group.topics) {
-      if (!list_named(node, *request, group, partitions, memory_bytes)) co_return request->refuse_as_too_large();
+      if (!list_named(node, *request, group, partitions)) co_return request->refuse_as_too_large();
     } else if (error == ErrorCode::kNone) {
       error = co_await list_all(node, *request, group.group_id, partitions);
-      memory_bytes += partitions.size() * sizeof(ShareProgress);
-      if (memory_bytes > kAdminResponseMemoryBytesMax) co_return request->refuse_as_too_large();
     }
     if (error != ErrorCode::kNone) partitions.clear();
     co_await load_share_progress(node, group.group_id, partitions);
-    groups.push_back({group.group_id, described.back().encode(), error, offsets_error_message(error)});
+    const Response::Group result{group.group_id, described.encode(), error, offsets_error_message(error)};
+    auto adding = response.add(Response{.groups = {&result, 1}});
+    const bool fits = co_await std::move(adding);
+    if (!fits) co_return request->refuse_as_too_large();
   }
-  Response response;
-  response.groups = groups;
-  request->reply(response);
+  request->promise.complete(std::move(response).finish());
 }
 
 }  // namespace describe_share_group_offsets_api

@@ -28,6 +28,7 @@
 #include "broker/api/later.h"
 #include "broker/api/limits.h"
 #include "broker/api/node.h"
+#include "broker/api/response_memory.h"
 #include "broker/api/throttling.h"
 #include "broker/api/topics/partition_describer.h"
 #include "broker/logging/warn_once.h"
@@ -276,11 +277,17 @@ boost::asio::awaitable<void> make_and_answer(Node& node, std::unique_ptr<KeptReq
   const auto make_it = [&](std::size_t i) { return make(node, *request, throttle, names[i]); };
   // Waiting for an etcd that is down would hold up the produce and fetch responses on this connection.
   if (node.metadata.applied().backend_available()) co_await together(node.lane.loop(), names.size(), make_it);
+  ByteShare memory;
   const auto respond = [&] {
-    request->promise.complete(
-        MetadataAnswer(node, {request->message, request->head, request->client, request->client_id}).build());
+    Reply reply = MetadataAnswer(node, {request->message, request->head, request->client, request->client_id}).build();
+    memory.become(reply.size_bytes());
+    reply.share = std::move(memory);
+    request->promise.complete(std::move(reply));
   };
   if (!is_too_large_for_loop(*node.metadata.image(), request->message, request->head.version)) co_return respond();
+  const std::size_t expected_bytes = node.metadata.image()->partition_count * kMetadataResponseBytesPerPartition;
+  memory = co_await take_response_memory(node, expected_bytes);
+  if (request->promise.is_pointless()) co_return;
   co_await node.workers.finish(node.lane.loop(), respond);
 }
 

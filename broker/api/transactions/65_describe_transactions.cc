@@ -5,9 +5,11 @@
 #include "broker/api/handlers.h"
 
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "broker/api/later.h"
+#include "broker/api/piecewise_response.h"
 #include "broker/coordinator/transactions/transaction_coordinator.h"
 #include "protocol/messages/65_describe_transactions.h"
 
@@ -55,14 +57,22 @@ boost::asio::awaitable<DescribedTransaction> look_up_transaction(Node& node,
 
 boost::asio::awaitable<void> describe_transactions(Node& node,
                                                    std::unique_ptr<KeptRequest<DescribeTransactionsRequest>> request) {
-  const auto ids = request->message.transactional_ids;
-  const auto states = request->arena.array<DescribedTransaction>(ids.size());
+  // The arena is reused for each transaction, and the list of ids is in it.
+  const std::vector<std::string_view> ids(request->message.transactional_ids.begin(),
+                                          request->message.transactional_ids.end());
+  request->message.transactional_ids = ids;
+  PiecewiseResponse response(node, request->head, DescribeTransactionsResponse(), ids.size());
   const protocol::Instant deadline = node.transactions.deadline();
-  for (std::size_t i = 0; i < states.size() && !request->arena.exhausted(); ++i) {
-    states[i] = co_await look_up_transaction(node, *request, ids[i], deadline);
-    states[i].transactional_id = ids[i];
+  for (const std::string_view id : ids) {
+    DescribedTransaction state = co_await look_up_transaction(node, *request, id, deadline);
+    if (request->arena.exhausted()) co_return request->refuse_as_too_large();
+    state.transactional_id = id;
+    auto adding = response.add(DescribeTransactionsResponse{.transaction_states = {&state, 1}});
+    request->arena.reset();
+    const bool fits = co_await std::move(adding);
+    if (!fits) co_return request->refuse_as_too_large();
   }
-  request->reply(DescribeTransactionsResponse{.transaction_states = states});
+  request->promise.complete(std::move(response).finish());
 }
 
 }  // namespace
