@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "broker/api/subscription_recorder.h"
 #include "broker/http/directory_figures.h"
 #include "broker/http/limits.h"
 #include "broker/http/store_figures.h"
@@ -79,6 +80,7 @@ std::string Monitoring::open() {
 }
 
 void Monitoring::start() {
+  spawn(of_.loops.first(), record_subscription_starts(of_.parts.node));
   for (const auto& listener : of_.network.listeners()) bound_addresses_.push_back(listener->bound_address());
   for (const auto& server : servers_) {
     log(LogLevel::kInfo, "http", "monitoring at " + server->url(),

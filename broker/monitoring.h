@@ -33,7 +33,7 @@ class Monitoring final : private StatusSource {
 
   /// Binds http.listener, if there is one. Returns the problem, or nothing.
   std::string open();
-  /// Logs the addresses, and accepts connections.
+  /// Logs the addresses, and accepts connections. Even without a listener, it records what lag is computed from.
   void start();
 
  private:

@@ -72,7 +72,9 @@ TopicLag::TopicLag(const HighWatermarks& watermarks, const GroupMachine& machine
                    const std::string& name, const TopicImage& stored)
     : watermarks_(watermarks), stored_(stored) {
   const DurableGroups::DurableGroup* const durable = machine.durable().find(group);
-  if (durable == nullptr) return;
+  if (durable == nullptr || durable->offsets.empty()) return;
+  const auto starts = durable->subscription_starts.find(name);
+  if (starts != durable->subscription_starts.end()) starts_ = &starts->second;
   if (const auto found = durable->offsets.find(name); found != durable->offsets.end()) offsets_ = &found->second;
 }
 
@@ -85,7 +87,19 @@ const CommittedOffset* TopicLag::committed(std::int32_t index) const {
 std::optional<std::int64_t> TopicLag::add_to(LagSum& sum, std::int32_t index) const {
   const std::optional<std::int64_t> lag = committed_lag(watermarks_, stored_, index, committed(index));
   sum.add(lag);
+  if (!lag && is_idle(index)) ++sum.idle_partitions;
   return lag;
+}
+
+/// A partition that has no recorded start was created later, and so was a topic with another id.
+bool TopicLag::is_idle(std::int32_t index) const {
+  const CommittedOffset* const offset = committed(index);
+  if (starts_ == nullptr || (offset != nullptr && offset->offset >= 0)) return false;
+  const auto block = starts_->find(index / kSubscriptionBlockPartitions);
+  if (block == starts_->end() || block->second.topic_id != stored_.id) return false;
+  const auto place = static_cast<std::size_t>(index % kSubscriptionBlockPartitions);
+  const std::optional<std::int64_t> now = end(index);
+  return now && place < block->second.ends.size() && *now <= block->second.ends[place];
 }
 
 std::optional<std::string> ConsumedTopics::next() {
@@ -108,7 +122,8 @@ void ConsumedTopics::refill() {
     std::erase_if(topics, [&](std::string_view topic) { return !streams->is_subscribed(topic); });
     first.merge(topics);
   }
-  if (const DurableGroups::DurableGroup* const durable = machine_.durable().find(group_)) first.merge(durable->offsets);
+  const DurableGroups::DurableGroup* const durable = machine_.durable().find(group_);
+  if (durable != nullptr && scope_ == kAll) first.merge(durable->offsets);
   names_ = std::vector<std::string>(first.names().rbegin(), first.names().rend());
   has_more_ = names_.size() == FirstTopicNames::kCountMax;
   if (has_more_) last_ = names_.front();

@@ -63,6 +63,11 @@ void add_groups(const MetricsSnapshot& snapshot, MetricFamilies& page) {
   page.add_each(snapshot.group_topics, [labels](const GroupTopicFigures& topic, MetricFamilies& out) {
     out.add(topic.lag.unknown_partitions, labels(topic));
   });
+  page.gauge("braid_consumergroup_idle_partitions",
+             "those of them that have no offset only because no record has arrived since the group first subscribed");
+  page.add_each(snapshot.group_topics, [labels](const GroupTopicFigures& topic, MetricFamilies& out) {
+    out.add(topic.lag.idle_partitions, labels(topic));
+  });
   if (snapshot.detail != MetricsDetail::kPartitions) return;
   const auto partition_labels = [&snapshot, labels](const GroupOffsetFigures& offset) {
     MetricFamilies::Labels of = labels(snapshot.group_topics[offset.of]);

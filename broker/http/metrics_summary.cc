@@ -28,7 +28,7 @@ std::set<const typename Items::value_type*> highest_scoring(const Items& items, 
   return chosen;
 }
 
-bool fires_lag_alert(const LagSum& lag) { return lag.known > kAlertLagRecords || lag.unknown_partitions > 0; }
+bool fires_lag_alert(const LagSum& lag) { return lag.known > kAlertLagRecords || lag.has_unexplained_partitions(); }
 
 void summarize_topics(MetricsSnapshot& snapshot) {
   const auto traffic = [](const TopicFigures& topic) { return topic.recent_bytes; };

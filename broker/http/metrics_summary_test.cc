@@ -104,7 +104,7 @@ TEST(MetricsSummary, HasTheTotalsAndEverySeriesAboveTheThresholdOfAShippedAlert)
   for (const auto& entry : thresholds) numbers.insert(entry.second + 1);
   for (const std::int64_t number : numbers) {
     site.add("above" + std::to_string(number), number, {number});
-    site.add("unknown" + std::to_string(number), 0, {0, number});
+    site.add("unknown" + std::to_string(number), 0, {0, number + 1, 1});
   }
   const auto summary = site.series(MetricsDetail::kSummary);
   std::set<std::string> checked;
@@ -126,13 +126,14 @@ TEST(MetricsSummary, HasTheTotalsAndEverySeriesAboveTheThresholdOfAShippedAlert)
     if (!names_a_topic_or_group(entry.first) || !thresholds.contains(metric)) continue;
     EXPECT_TRUE(checked.contains(metric)) << "Site::add() must set " << metric;
   }
-  EXPECT_GE(checked.size(), 11U);
+  EXPECT_GE(checked.size(), 12U);
 }
 
 TEST(MetricsSummary, ItsSizeDoesNotGrowWithHealthyTopicsAndGroups) {
   constexpr int kTopics = 3000;
   Site site;
-  for (int i = 0; i < kTopics; ++i) site.add("customer-events-" + std::to_string(i), 0, {i}, static_cast<float>(i));
+  for (int i = 0; i < kTopics; ++i)
+    site.add("customer-events-" + std::to_string(i), 0, {i, 1, 1}, static_cast<float>(i));
   const auto summary = site.series(MetricsDetail::kSummary);
   EXPECT_LT(site.page_bytes(), 1U << 20);
   const auto has = [&](const std::string& metric, int topic, bool of_group) {

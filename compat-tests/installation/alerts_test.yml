@@ -256,6 +256,12 @@ tests:
         values: 1+0x40
       - series: braid_consumergroup_unknown_lag_partitions{job="braid", instance="b1", consumergroup="retired", topic="orders"}
         values: 1+0x40
+      - series: braid_consumergroup_idle_partitions{job="braid", instance="b1", consumergroup="billing", topic="orders"}
+        values: _x20 0+0x4 stale
+      - series: braid_consumergroup_unknown_lag_partitions{job="braid", instance="b1", consumergroup="new", topic="quiet"}
+        values: 2+0x40
+      - series: braid_consumergroup_idle_partitions{job="braid", instance="b1", consumergroup="new", topic="quiet"}
+        values: 2+0x40
       - series: braid_share_group_unknown_lag_partitions{job="braid", instance="b2", group="workers", topic="jobs"}
         values: 0+0x19 2+0x20
       - series: kafka_consumergroup_members{job="braid", instance="b1", consumergroup="billing"}

@@ -20,8 +20,9 @@ enum class FeatureLevel : std::int16_t {
   kScheduleRules = 6,    // what docs/operations/upgrading.md lists for level 6
   kPartialFailures = 7,  // the stream messages of docs/internals/decisions/partial_failures.md
   kBrokerUser = 8,       // the stored credentials of inter.broker.user.enable
+  kManyTopics = 9,       // what docs/operations/upgrading.md lists for level 9
 };
 
-inline constexpr FeatureLevel kSupportedFeatureLevel = FeatureLevel::kBrokerUser;
+inline constexpr FeatureLevel kSupportedFeatureLevel = FeatureLevel::kManyTopics;
 
 }  // namespace braid::broker

@@ -74,6 +74,10 @@ Result<DurableGroups::Entry*> DurableGroups::store(const GroupRecordKey& key, By
     if (producer_id == protocol::kNoProducerId) return &store_offset(*offset, std::move(committed));
     return &store_pending(*offset, std::move(committed), producer_id);
   }
+  if (const auto* const subscription = std::get_if<SubscriptionStartKey>(&key)) {
+    TRY(SubscriptionStart start, parse_subscription_start(value));
+    return &store_start(*subscription, std::move(start));
+  }
   if (const auto* const other = std::get_if<GroupKindKey>(&key)) {
     TRY_DO(other->kind->validate({encoded_key, value}));
     const auto group = place_of(groups_, other->group);
@@ -110,6 +114,25 @@ DurableGroups::Entry& DurableGroups::store_pending(const OffsetKey& key, Committ
   return labelled(offset.record, Kind::kPendingOffset, group->first);
 }
 
+DurableGroups::Entry& DurableGroups::store_start(const SubscriptionStartKey& key, SubscriptionStart start) {
+  const auto group = place_of(groups_, key.group);
+  const auto topic = place_of(group->second.subscription_starts, key.topic);
+  LiveStart& stored = topic->second[key.block];
+  static_cast<SubscriptionStart&>(stored) = std::move(start);
+  stored.record.partition = key.block;
+  return labelled(stored.record, Kind::kSubscriptionStart, group->first, &topic->first);
+}
+
+void DurableGroups::forget_start(DurableGroup& group, const SubscriptionStartKey& key) {
+  const auto topic = group.subscription_starts.find(key.topic);
+  if (topic == group.subscription_starts.end()) return;
+  const auto block = topic->second.find(key.block);
+  if (block == topic->second.end()) return;
+  live_.remove(block->second.record);
+  topic->second.erase(block);
+  if (topic->second.empty()) group.subscription_starts.erase(topic);
+}
+
 void DurableGroups::end_transaction(std::int64_t producer_id, bool commits) {
   const auto transaction = groups_by_producer_.extract(producer_id);
   if (!transaction) return;
@@ -139,6 +162,8 @@ void DurableGroups::forget(const GroupRecordKey& key, ByteView encoded_key) {
   auto& records = group->second.records;
   if (const auto* const offset = std::get_if<OffsetKey>(&key)) {
     forget_offset(group->second, *offset);
+  } else if (const auto* const start = std::get_if<SubscriptionStartKey>(&key)) {
+    forget_start(group->second, *start);
   } else if (std::holds_alternative<GroupKey>(key)) {
     live_.remove(group->second.metadata_record);
     group->second.metadata.reset();
@@ -168,7 +193,9 @@ void DurableGroups::forget_offset(DurableGroup& group, const OffsetKey& key) {
 
 void DurableGroups::drop_if_empty(Groups::iterator group) {
   const DurableGroup& state = group->second;
-  if (!state.metadata && state.records.empty() && state.offsets.empty() && state.pending.empty()) groups_.erase(group);
+  if (!state.metadata && state.records.empty() && state.offsets.empty() && state.pending.empty() &&
+      state.subscription_starts.empty())
+    groups_.erase(group);
 }
 
 const DurableGroups::DurableGroup* DurableGroups::find(std::string_view group) const {
@@ -237,6 +264,9 @@ std::optional<GroupRecord> DurableGroups::copy_of(const Entry& entry) const {
       if (group.has_pending(*entry.name, entry.partition)) break;
       return record_of_offset({*entry.group, *entry.name, entry.partition},
                               group.offsets.at(*entry.name).at(entry.partition));
+    case Kind::kSubscriptionStart:
+      return record_of_subscription_start({*entry.group, *entry.name, entry.partition},
+                                          group.subscription_starts.at(*entry.name).at(entry.partition));
     case Kind::kPendingOffset:
       break;
   }

@@ -13,6 +13,7 @@
 
 #include "broker/coordinator/groups/group_kind.h"
 #include "broker/coordinator/groups/group_record.h"
+#include "broker/coordinator/groups/subscription_start.h"
 #include "broker/coordinator/runtime/live_records.h"
 #include "protocol/base/bytes.h"
 #include "protocol/base/result.h"
@@ -24,12 +25,12 @@ namespace braid::broker {
 /// of open transactions. Only records and markers change it, so a load reaches the same state. One thread.
 class DurableGroups {
  public:
-  enum class Kind : std::uint8_t { kClassicGroup, kGroupKind, kOffset, kPendingOffset };
+  enum class Kind : std::uint8_t { kClassicGroup, kGroupKind, kOffset, kPendingOffset, kSubscriptionStart };
   /// The names point at the keys of the maps that hold the entry.
   struct Entry : LiveRecord {
     const std::string* group = nullptr;
-    const std::string* name = nullptr;  // an offset's topic, or the encoded key of a GroupKind's record
-    std::int32_t partition = 0;
+    const std::string* name = nullptr;  // a topic, or the encoded key of a GroupKind's record
+    std::int32_t partition = 0;         // or the block of a SubscriptionStart
     Kind kind = Kind::kOffset;
   };
   struct LiveOffset : CommittedOffset {
@@ -40,6 +41,10 @@ class DurableGroups {
     protocol::Bytes value;
     Entry record;
   };
+  struct LiveStart : SubscriptionStart {
+    Entry record;
+  };
+  using StartBlocks = std::map<std::int32_t, LiveStart>;
   using Partitions = std::map<std::int32_t, LiveOffset>;
   using Topics = std::map<std::string, Partitions, std::less<>>;
   struct PendingKey {
@@ -54,6 +59,7 @@ class DurableGroups {
     std::map<std::string, LiveValue, std::less<>> records;  // by encoded key
     Topics offsets;
     std::map<PendingKey, LiveOffset> pending;
+    std::map<std::string, StartBlocks, std::less<>> subscription_starts;  // by topic
 
     bool has_pending(std::string_view topic, std::int32_t partition) const;
     /// Null for a classic group, and for one that has only offsets.
@@ -92,6 +98,8 @@ class DurableGroups {
                                  std::int64_t producer_id);
   Entry& store_offset(const OffsetKey& key, CommittedOffset committed);
   Entry& store_pending(const OffsetKey& key, CommittedOffset committed, std::int64_t producer_id);
+  Entry& store_start(const SubscriptionStartKey& key, SubscriptionStart start);
+  void forget_start(DurableGroup& group, const SubscriptionStartKey& key);
   void forget(const GroupRecordKey& key, protocol::ByteView encoded_key);
   void forget_offset(DurableGroup& group, const OffsetKey& key);
   void drop_if_empty(Groups::iterator group);

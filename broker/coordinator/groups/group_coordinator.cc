@@ -83,9 +83,10 @@ GroupCoordinator::GroupCoordinator(PartitionRegistry& registry, MetadataLog& met
       settings_(settings_from(config)),
       environment_(registry.lane().clock(),
                    std::chrono::milliseconds(config.integer("group.consumer.regex.refresh.interval.ms"))),
+      groups_changed_(registry.lane().loop()),
       runtime_(registry, metadata, topics, offsets_topic(config), offsets_codec(config),
                [this, kinds](CoordinatorContext& context, Partition& partition) {
-                 return std::make_shared<GroupLog>(context, partition, settings_, environment_, kinds);
+                 return std::make_shared<GroupLog>(context, partition, settings_, environment_, kinds, groups_changed_);
                }),
       expiry_timer_(registry.lane().loop()) {
   settings_.decision_bytes_max = runtime_.batch_bytes_max();

@@ -36,6 +36,8 @@ class GroupCoordinator final : private TopicFollower {
   Runtime& runtime() { return runtime_; }
   const GroupSettings& settings() const { return settings_; }
   const MetadataEnvironment& environment() const { return environment_; }
+  /// Fires for GroupLog::changed_groups().
+  Trigger& groups_changed() { return groups_changed_; }
   /// The deadline of a request that arrives now.
   protocol::Instant deadline() const { return lane_.clock().now() + commit_timeout_; }
   GroupTime time() const { return {lane_.clock().now(), lane_.steady_now(), &lane_.ages()}; }
@@ -66,6 +68,7 @@ class GroupCoordinator final : private TopicFollower {
   const std::function<bool()> holds_expiry_;
   GroupSettings settings_;
   MetadataEnvironment environment_;
+  Trigger groups_changed_;
   Runtime runtime_;
   Timer expiry_timer_;
 };

@@ -15,6 +15,10 @@ void GroupLog::write(GroupOutcome outcome) {
          {"generation", std::to_string(event.generation)},
          {"members", std::to_string(event.member_count)}});
   }
+  for (const GroupRecord& record : outcome.records) {
+    const std::optional<std::string_view> group = group_with_new_epoch(record);
+    if (group && changed_groups_.emplace(*group).second) groups_changed_.fire();
+  }
   append(std::move(outcome.records));
   release(joins_, outcome.joins);
   release(syncs_, outcome.syncs);
@@ -24,6 +28,9 @@ void GroupLog::loaded() {
   GroupOutcome outcome;
   machine_.finish_loading(time(), outcome);
   machine_.remove_unknown_topics(outcome);
+  for (const auto& [id, durable] : machine_.durable().groups())
+    if (durable.metadata || durable.kind() != nullptr) changed_groups_.insert(changed_groups_.end(), id);
+  groups_changed_.fire();
   write(std::move(outcome));
   forget_removed_topics();
 }

@@ -4,6 +4,7 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -11,6 +12,7 @@
 
 #include "broker/coordinator/groups/group_machine.h"
 #include "broker/coordinator/runtime/coordinator_log.h"
+#include "broker/runtime/trigger.h"
 #include "broker/runtime/wake.h"
 
 namespace braid::broker {
@@ -20,12 +22,16 @@ class GroupLog final : public CoordinatorLog {
  public:
   /// All arguments must outlive this object.
   GroupLog(CoordinatorContext& context, Partition& led, const GroupSettings& settings,
-           const GroupEnvironment& environment, GroupKinds kinds)
-      : CoordinatorLog(context, led), machine_(settings, environment, kinds) {}
+           const GroupEnvironment& environment, GroupKinds kinds, Trigger& groups_changed)
+      : CoordinatorLog(context, led), machine_(settings, environment, kinds), groups_changed_(groups_changed) {}
 
   GroupMachine& machine() { return machine_; }
   /// Carries out what the machine has just decided.
   void write(GroupOutcome outcome);
+
+  /// The groups whose subscriptions may have changed, which after a load are all. The trigger fires when one is added,
+  /// and its owner removes them.
+  std::set<std::string>& changed_groups() { return changed_groups_; }
 
   Ticket next_ticket() { return Ticket{++last_ticket_}; }
   /// Call it once per ticket that was given to the machine, and then committed_by().
@@ -73,6 +79,8 @@ class GroupLog final : public CoordinatorLog {
   void forget_removed_topics();
 
   GroupMachine machine_;
+  Trigger& groups_changed_;
+  std::set<std::string> changed_groups_;
   std::vector<std::pair<std::string, protocol::Uuid>> removed_topics_;  // their offsets are not deleted yet
   std::int64_t expiry_checks_to_skip_ = 0;
   std::uint64_t last_ticket_ = 0;

@@ -5,6 +5,7 @@
 
 #include "broker/coordinator/groups/group_kind.h"
 #include "broker/coordinator/groups/group_value.h"
+#include "broker/coordinator/groups/subscription_start.h"
 #include "protocol/base/errc.h"
 #include "protocol/messages/cg_01_offset_commit.h"
 #include "protocol/messages/copied_offset.h"
@@ -91,9 +92,11 @@ Result<GroupRecordKey> parse_key(ByteView key, protocol::Arena& arena, GroupKind
   Reader in(key);
   const std::int16_t number = in.i16();
   if (!in.ok()) return make_error_code(Errc::malformed);
-  if (number == kLegacyOffsetKey || number == kOffsetKey) {
+  if (number == kLegacyOffsetKey || number == kOffsetKey || number == kSubscriptionStartKeyType) {
     protocol::OffsetCommitKey offset;
     TRY_DO(protocol::decode(in, kBodyVersion, arena, offset));
+    if (number == kSubscriptionStartKeyType)
+      return GroupRecordKey(SubscriptionStartKey{offset.group, offset.topic, offset.partition});
     return GroupRecordKey(OffsetKey{offset.group, offset.topic, offset.partition});
   }
   const auto kind = std::ranges::find_if(
@@ -108,6 +111,7 @@ std::string_view group_of(const GroupRecordKey& key) {
   if (const auto* const offset = std::get_if<OffsetKey>(&key)) return offset->group;
   if (const auto* const classic = std::get_if<GroupKey>(&key)) return classic->group;
   if (const auto* const other = std::get_if<GroupKindKey>(&key)) return other->group;
+  if (const auto* const start = std::get_if<SubscriptionStartKey>(&key)) return start->group;
   return {};
 }
 

@@ -46,8 +46,13 @@ struct GroupKindKey {
   const GroupKind* kind = nullptr;
   std::string_view group;
 };
+struct SubscriptionStartKey {
+  std::string_view group;
+  std::string_view topic;
+  std::int32_t block = 0;
+};
 struct UnknownKey {};  // of a newer broker
-using GroupRecordKey = std::variant<OffsetKey, GroupKey, GroupKindKey, UnknownKey>;
+using GroupRecordKey = std::variant<OffsetKey, GroupKey, GroupKindKey, SubscriptionStartKey, UnknownKey>;
 
 /// Empty for an UnknownKey.
 std::string_view group_of(const GroupRecordKey& key);

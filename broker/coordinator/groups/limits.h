@@ -39,4 +39,12 @@ inline constexpr std::size_t kGroupsLookedAtOnceMax = 1000;
 /// its last heartbeat looks up all of its topics.
 inline constexpr std::size_t kRecentTopicChangesMax = 4096;
 
+/// Every record of a subscription's start repeats the group id, and one join can name 200,000 topics. A group with a
+/// longer id gets no such records, so all of its partitions without an offset can raise an alert.
+inline constexpr std::size_t kSubscriptionStartGroupIdBytesMax = 1024;
+/// Subscriptions whose starts are requested from the leaders together.
+inline constexpr std::size_t kSubscriptionStartsAtOnceMax = 2000;
+/// The pause before a start that could not be recorded is tried again.
+inline constexpr std::chrono::seconds kSubscriptionStartRetry{2};
+
 }  // namespace braid::broker

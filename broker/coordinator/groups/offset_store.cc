@@ -32,6 +32,12 @@ std::size_t count_offsets(const DurableGroups::DurableGroup& durable) {
   return count;
 }
 
+void delete_subscription_start(std::string_view group_id, std::string_view topic,
+                               const DurableGroups::StartBlocks& blocks, GroupOutcome& out) {
+  for (const auto& block : blocks)
+    out.records.push_back(record_of_no_subscription_start({group_id, topic, block.first}));
+}
+
 /// As in Kafka, a group that loses its last offset stays Empty until the next check of offset expiry.
 void keep_as_empty(GroupTable& groups, std::string_view group_id, GroupOutcome& out) {
   if (groups.size() >= kUnwrittenGroupsMax) return;
@@ -153,6 +159,13 @@ void OffsetStore::expire_group(const std::string& group_id, const DurableGroups:
       }
     }
   }
+  // The start of a subscription outlives the members, so that it is still there when they rejoin.
+  for (const auto& [topic, blocks] : durable.subscription_starts) {
+    const bool is_kept =
+        anything_left && (durable.offsets.contains(topic) || (group != nullptr && group->is_subscribed(topic)) ||
+                          environment_.find_topic(topic));
+    if (!is_kept) delete_subscription_start(group_id, topic, blocks, out);
+  }
   if (!anything_left) groups_.remove(group_id, out.records);
 }
 
@@ -195,6 +208,8 @@ void OffsetStore::delete_all(std::string_view group_id, GroupOutcome& out) {
   for (const auto& [topic, partitions] : durable->offsets)
     for (const auto& [partition, committed] : partitions)
       out.records.push_back(record_of_no_offset({group_id, topic, partition}));
+  for (const auto& [topic, blocks] : durable->subscription_starts)
+    delete_subscription_start(group_id, topic, blocks, out);
   for (const auto& [key, pending] : durable->pending)
     out.records.push_back(record_of_no_offset({group_id, key.topic, key.partition}));
 }

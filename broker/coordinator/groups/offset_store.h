@@ -34,7 +34,7 @@ class OffsetStore {
   std::vector<protocol::ErrorCode> commit(const CommitQuestion& question, GroupTime time, GroupOutcome& out);
   DeletedOffsets delete_offsets(std::string_view group_id, const std::vector<PartitionOfTopic>& partitions,
                                 GroupOutcome& out);
-  /// Deletes all offsets of a group, including those of open transactions.
+  /// Deletes all offsets of a group, including those of open transactions, and the starts of its subscriptions.
   void delete_all(std::string_view group_id, GroupOutcome& out);
   /// Every group's offsets of a topic that is gone.
   void remove_topic(std::string_view topic, GroupOutcome& out);

@@ -82,6 +82,7 @@ void measure_partition(const std::string& topic, std::int32_t index, const Topic
                         *partition.end);
   } else if (!partition.committed && !bounds.is_empty(index)) {
     cause = fmt::format("{}-{} has records, but no committed offset", topic, index);
+    if (group.may_have_idle_partitions && partition.owner != nullptr) ++group.lag.idle_partitions;
   } else if (partition.committed && !partition.lag) {
     partition.lag = *partition.end - *partition.committed;
   }
@@ -112,6 +113,7 @@ GroupProgress unmeasured_progress(const client::GroupDescription& description, c
   }
   for (const client::GroupCommit& each : *commits) {
     if (each.offset >= 0) group.topics[each.topic][each.partition].committed = each.offset;
+    if (each.offset >= 0 && description.summary.type != "share") group.may_have_idle_partitions = true;
     // The broker computes the lag of a share group, whose records above the start offset may be complete.
     if (each.lag >= 0) group.topics[each.topic][each.partition].lag = each.lag;
   }

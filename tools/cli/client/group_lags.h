@@ -28,6 +28,9 @@ struct PartitionProgress {
 struct GroupProgress {
   std::map<std::string, std::map<std::int32_t, PartitionProgress>> topics;
   LagSum lag;
+  /// It is no share group and has committed an offset. A client cannot tell whether a partition is idle, so those that
+  /// its members read without an offset count as idle.
+  bool may_have_idle_partitions = false;
   std::string first_unknown;  // a partition whose lag is unknown, and why
   /// Why its offsets, or those of one of its topics, could not be loaded. A topic that is deleted or hidden from this
   /// user gets a warning instead.

@@ -129,9 +129,11 @@ groups:
         annotations:
           summary: "Group {{ $labels.consumergroup }} is more than 100,000 records behind on {{ $labels.topic }}."
       # It looks back, because a stuck member leaves its group after five minutes by default, and the series then ends.
+      # Partitions that have been idle since the group first subscribed do not count.
       - alert: BraidLagUnknown
         expr: >-
           count_over_time((sum by (namespace, job, consumergroup, topic) (braid_consumergroup_unknown_lag_partitions{job="braid"}
+          unless braid_consumergroup_unknown_lag_partitions{job="braid"} == braid_consumergroup_idle_partitions{job="braid"}
           or label_replace(braid_share_group_unknown_lag_partitions{job="braid"}, "consumergroup", "$1", "group", "(.*)")) > 0)[20m:1m]) > 3
           and on (namespace, job, consumergroup) max_over_time(kafka_consumergroup_members{job="braid"}[20m]) > 0
         labels: {severity: warning}
