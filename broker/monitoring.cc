@@ -133,8 +133,11 @@ asio::awaitable<void> Monitoring::gather(std::shared_ptr<MetricsSnapshot> snapsh
   const AppliedMetadata& applied = node.metadata.applied();
   snapshot->replication.has_etcd_alarm = !applied.etcd_alarm().empty();
   snapshot->replication.metadata_available = applied.backend_available() && applied.etcd_alarm().empty();
-  if (node.config.given("mirror.bootstrap.servers"))
-    snapshot->mirror = std::make_shared<const MirrorReport>(node.mirror.local_report({}));
+  if (node.config.given("mirror.bootstrap.servers")) {
+    auto reporting = node.mirror.local_report({});
+    MirrorReport report = co_await std::move(reporting);
+    snapshot->mirror = std::make_shared<const MirrorReport>(std::move(report));
+  }
   snapshot->telemetry = telemetry_snapshot(node, with_clients);
   snapshot->growing.at = node.clock.now();
   if (snapshot->detail == MetricsDetail::kSummary) {

@@ -17,6 +17,14 @@ inline constexpr std::size_t kMirrorFetchersMax = 256;
 inline constexpr std::size_t kMirrorAppendBytesPerTurn = 1 << 20;
 /// Work for every partition of a fetcher, idle ones included, is done at most this often.
 inline constexpr std::chrono::milliseconds kMirrorSweepInterval{200};
+/// It also does after this many topics and partitions of a status report, which take about a millisecond. A worker
+/// encodes a report with more topics.
+inline constexpr std::size_t kMirrorReportedItemsPerTurn = 1000;
+/// Between its status requests, a promotion pauses for this many times as long as the last one took, within the bounds.
+/// A report costs the brokers time for each topic, which they need for the work that the promotion waits for.
+inline constexpr double kMirrorPollPauseFactor = 3;
+inline constexpr double kMirrorPollPauseSecondsMin = 0.1;
+inline constexpr double kMirrorPollPauseSecondsMax = 5;
 /// Appending waits this long for the followers to take the previous response, so that they stay in sync.
 inline constexpr std::chrono::milliseconds kMirrorReplicationWait{1000};
 /// After an error the source is asked again this soon. The pause doubles up to mirror.refresh.interval.ms.

@@ -9,11 +9,12 @@
 #include "broker/mirror/source_follower.h"
 #include "broker/mirror/status/causes.h"
 #include "broker/mirror/transactions/transaction_copier.h"
+#include "broker/runtime/spawn.h"
 
 namespace braid::broker {
 
 Mirror::Mirror(MirrorContext context) : context_(std::move(context)), promoter_(context_) {
-  context_.local_report = [this](const MirrorRequest& request) { return local_report(request); };
+  context_.local_report = [this](MirrorRequest request) { return local_report(std::move(request)); };
 }
 
 Mirror::~Mirror() = default;
@@ -85,42 +86,68 @@ MirrorTopicReport Mirror::report_of(const TopicImage& topic, const MirrorRequest
   return report;
 }
 
-MirrorReport Mirror::local_report(const MirrorRequest& request) {
-  MirrorReport report;
+std::size_t Mirror::add_topic(const std::string& name, const MirrorRequest& request, MirrorReport& report) const {
+  if (report.topics.contains(name)) return 1;
   const auto image = context_.metadata.image();
-  const auto add = [&](const std::string& name) {
-    const TopicImage* const local = image->find(name);
-    if (local != nullptr && local->settings->mirror != nullptr) {
-      if (!report.topics.contains(name)) report.topics[name] = report_of(*local, request);
-      if (request.topics && promoter_.has_unfenced_aborts(local->id))
-        report.notices.add(TransactionNotice::kNotFenced, "",
-                           "a transaction coordinator was unavailable, so it may accept a repeated commit of a "
-                           "transaction whose records the promotion has aborted");
-    } else if (follower_ != nullptr && follower_->topics().source().selected.contains(name) &&
-               (local == nullptr || !local->settings->view)) {
-      report.topics[name].error = follower_->topics().error_of(name, local);
-    }
-  };
-  if (request.topics) std::ranges::for_each(*request.topics, add);
-  if (!request.topics && has_mirrors_)
-    for (const auto& topic : image->by_name) add(topic->name);
-  if (!request.topics && follower_ != nullptr)
-    for (const auto& entry : follower_->topics().source().selected) add(entry.first);
-
-  const auto is_promoted = [](const auto& entry) { return entry.second.phase != MirrorPhase::kMirroring; };
-  if (report.topics.empty() || !std::ranges::all_of(report.topics, is_promoted)) report.error = why_idle();
-  if (follower_ == nullptr) {
-    if (request.refresh && !report.error.empty())
-      report.notices.add(TransactionNotice::kOutdated, "",
-                         "newer transactional ids and commits of the source are not copied: " + report.error.message);
-    return report;
+  const TopicImage* const local = image->find(name);
+  if (local != nullptr && local->settings->mirror != nullptr) {
+    report.topics[name] = report_of(*local, request);
+    if (request.topics && promoter_.has_unfenced_aborts(local->id))
+      report.notices.add(TransactionNotice::kNotFenced, "",
+                         "a transaction coordinator was unavailable, so it may accept a repeated commit of a "
+                         "transaction whose records the promotion has aborted");
+    return 1 + static_cast<std::size_t>(local->partition_count);
   }
+  if (follower_ != nullptr && follower_->topics().source().selected.contains(name) &&
+      (local == nullptr || !local->settings->view))
+    report.topics[name].error = follower_->topics().error_of(name, local);
+  return 1;
+}
+
+std::vector<std::string> Mirror::reported_names(const MirrorRequest& request) const {
+  if (request.topics) return *request.topics;
+  std::vector<std::string> names;
+  const auto image = context_.metadata.image();
+  if (has_mirrors_)
+    for (const auto& topic : image->by_name) names.push_back(topic->name);
+  if (follower_ != nullptr)
+    for (const auto& entry : follower_->topics().source().selected) names.push_back(entry.first);
+  return names;
+}
+
+// The ages are taken before the topics, so that the topics show all that a refresh of that age has found.
+MirrorReport Mirror::begin_report(const MirrorRequest& request) {
+  MirrorReport report;
+  if (follower_ == nullptr) return report;
   if (request.refresh || request.check_timeout_ms > 0) follower_->transactions().report(request, report);
-  keep_worse(report.error, follower_->error());
-  report.refresh_age_ms = follower_->refresh_age_ms();
-  report.groups = follower_->groups();
+  follower_->report_rounds(report);
   if (request.refresh) follower_->refresh();
   return report;
+}
+
+void Mirror::end_report(const MirrorRequest& request, MirrorReport& report) const {
+  const auto is_promoted = [](const auto& entry) { return entry.second.phase != MirrorPhase::kMirroring; };
+  if (report.topics.empty() || !std::ranges::all_of(report.topics, is_promoted)) report.error = why_idle();
+  if (follower_ != nullptr) {
+    keep_worse(report.error, follower_->error());
+  } else if (request.refresh && !report.error.empty()) {
+    report.notices.add(TransactionNotice::kOutdated, "",
+                       "newer transactional ids and commits of the source are not copied: " + report.error.message);
+  }
+}
+
+boost::asio::awaitable<MirrorReport> Mirror::local_report(MirrorRequest request) {
+  MirrorReport report = begin_report(request);
+  const std::vector<std::string> names = reported_names(request);
+  std::size_t count = 0;
+  for (const std::string& name : names) {
+    count += add_topic(name, request, report);
+    if (count < kMirrorReportedItemsPerTurn) continue;
+    count = 0;
+    co_await yield_to_own_loop();
+  }
+  end_report(request, report);
+  co_return report;
 }
 
 boost::asio::awaitable<MirrorResponse> Mirror::respond(MirrorRequest request) {
@@ -131,7 +158,7 @@ boost::asio::awaitable<MirrorResponse> Mirror::respond(MirrorRequest request) {
   } else if (request.action == MirrorRequest::Action::kAbortCopies) {
     response.error_code = co_await abort_transaction_copies(context_, std::move(request.producer_ids));
   } else if (request.action == MirrorRequest::Action::kLocalStatus) {
-    response.report = local_report(request);
+    response.report = co_await local_report(std::move(request));
   } else if (request.check_timeout_ms > 0 && follower_ == nullptr) {
     response = {protocol::ErrorCode::kInvalidRequest, why_idle().message};
   } else if (request.check_timeout_ms > 0) {

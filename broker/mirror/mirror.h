@@ -1,7 +1,10 @@
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
+#include <cstddef>
 #include <memory>
+#include <string>
+#include <vector>
 
 #include "broker/mirror/promoter.h"
 #include "broker/mirror/runtime/mirror_context.h"
@@ -21,14 +24,20 @@ class Mirror {
   /// Ends the threads. Call it when the lane has stopped.
   void stop();
 
-  /// This broker's view, with the partitions that it leads.
-  MirrorReport local_report(const MirrorRequest& request);
+  /// This broker's view, with the partitions that it leads. The lane serves other work between its steps.
+  boost::asio::awaitable<MirrorReport> local_report(MirrorRequest request);
   /// Serves a request whose rights have been checked.
   boost::asio::awaitable<MirrorResponse> respond(MirrorRequest request);
 
  private:
   void metadata_changed(const MetadataChange& change);
   MirrorTopicReport report_of(const TopicImage& topic, const MirrorRequest& request) const;
+  /// Returns how many topics and partitions it has looked at.
+  std::size_t add_topic(const std::string& name, const MirrorRequest& request, MirrorReport& report) const;
+  /// May repeat a name, and include topics that are not mirrored.
+  std::vector<std::string> reported_names(const MirrorRequest& request) const;
+  MirrorReport begin_report(const MirrorRequest& request);
+  void end_report(const MirrorRequest& request, MirrorReport& report) const;
   MirrorError why_idle() const;
 
   MirrorContext context_;

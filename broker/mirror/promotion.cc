@@ -60,6 +60,8 @@ MirrorRequest Promotion::request() const {
 }
 
 Outcome<bool> Promotion::advance(const Outcome<MirrorReport>& response, double asked_at, double now) {
+  pause_seconds_ =
+      std::clamp(kMirrorPollPauseFactor * (now - asked_at), kMirrorPollPauseSecondsMin, kMirrorPollPauseSecondsMax);
   const Outcome<bool> done = step(response, asked_at, now);
   if (done.has_error()) return Failure{done.error().message + consequence()};
   if (*done || stage_ == Stage::kCommitting || now - progressed_at_ < options_.timeout_seconds) return *done;
@@ -96,8 +98,11 @@ Outcome<bool> Promotion::step(const Outcome<MirrorReport>& response, double aske
   for (const std::string& name : names)
     if (!response->topics.contains(name)) return Failure{"topic " + name + " is not mirrored"};
   if (stage_ == Stage::kCompleting) {
-    const bool is_done = std::ranges::all_of(
+    const std::int64_t count = std::ranges::count_if(
         response->topics, [](const auto& entry) { return entry.second.phase == MirrorPhase::kPromoted; });
+    if (count > promoted_count_) progressed_at_ = now;
+    promoted_count_ = std::max(promoted_count_, count);
+    const bool is_done = count == std::ssize(response->topics);
     if (is_done) accepted_.notices.merge(response->notices);
     return is_done;
   }
@@ -157,6 +162,10 @@ Outcome<bool> Promotion::loses_nothing(const MirrorReport& report, double asked_
   if (!report.error.empty() && !is_transient(report.error)) return Failure{cause_and_message(report.error)};
   waiting_for_ = lag > 0 ? fmt::format("{} offsets to copy", lag) : "checking the source a last time";
   if (settled_at_) follow_groups(report.groups, asked_at, now);
+  // The last reading of many topics' configuration takes long, and may have to wait for the one before it.
+  if (std::exchange(topic_progress_, report.topic_refresh_progress) != report.topic_refresh_progress && settled_at_ &&
+      !happened_since(report.topic_refresh_age_ms, asked_at, *settled_at_ + kMirrorQuietSeconds))
+    progressed_at_ = now;
   if (!obstacle.empty()) waiting_for_ = obstacle;
   if (has_grown) progressed_at_ = now;
   // Offsets are never copied beyond the records, so a copy that began before the last record arrived is not final.

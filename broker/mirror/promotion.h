@@ -30,6 +30,8 @@ class Promotion {
   /// whether anything was promoted.
   Outcome<bool> advance(const Outcome<MirrorReport>& response, double asked_at, double now);
 
+  /// How long the driver waits before the next status request.
+  double pause_seconds() const { return pause_seconds_; }
   /// For a progress message.
   const std::string& waiting_for() const { return waiting_for_; }
   /// The topics to promote as they were before, and the notices. It is set once request() asks for the promotion.
@@ -68,6 +70,9 @@ class Promotion {
   std::optional<double> settled_at_;  // since then, the copy has had no lag and has not grown
   std::map<std::pair<std::string, std::int32_t>, SeenPartition> partitions_;
   std::int64_t group_progress_ = 0;
+  std::int64_t topic_progress_ = 0;
+  std::int64_t promoted_count_ = 0;
+  double pause_seconds_ = 0;
   std::string waiting_for_;
   MirrorReport accepted_;
 };

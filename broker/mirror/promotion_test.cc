@@ -76,6 +76,8 @@ struct Site {
     wants_refresh = wants_refresh || request.refresh;
     MirrorReport report{error, age_ms(refreshed_at)};
     report.transactions_attempt_age_ms = age_ms(attempted_at);
+    report.topic_refresh_age_ms = report.refresh_age_ms;
+    if (refresh_advances) report.topic_refresh_progress = static_cast<std::int64_t>(now);
     report.groups = groups;
     report.groups.refresh_age_ms = now < groups_copied_from ? kNeverMs : report.refresh_age_ms;
     if (request.refresh && phase == MirrorPhase::kMirroring) report.notices = notices;
@@ -107,6 +109,7 @@ struct Site {
   MirrorPhase phase = MirrorPhase::kMirroring;
   MirrorError error = {};
   MirrorError topic_error = {};
+  bool refresh_advances = false;
   MirrorNotices notices = {};
   MirrorNotices late_notices = {};
   MirrorGroupsReport groups = {};
@@ -361,6 +364,28 @@ TEST(MirrorNotices, EachKindIsBoundedAndBrokersDoNotRepeatEachOther) {
   ASSERT_EQ(notices.size(), kMirrorNoticesPerKindMax + 2);
   EXPECT_EQ(notices[kMirrorNoticesPerKindMax].text(), "many: 5 more are not listed");
   EXPECT_EQ(notices.back().text(), "rare: text");
+}
+
+TEST(Promotion, ALongRefreshOfManyTopicsCountsAsProgressUntilItIsComplete) {
+  Site slow;
+  slow.refresh_seconds = 100;
+  slow.refresh_advances = true;
+  Site stuck = slow;
+  stuck.refresh_advances = false;
+  Site refused = slow;
+  refused.topic_error = mirror_error(MirrorCause::kSourceUnavailable, "no leader");
+  EXPECT_EQ(slow.promote({}), "promoted");
+  EXPECT_TRUE(stuck.promote({}).starts_with("timed out"));
+  EXPECT_TRUE(refused.promote({}).starts_with("timed out"));
+}
+
+TEST(Promotion, ItLeavesTheBrokersMostOfTheirTimeHoweverLongAReportTakes) {
+  for (const auto& [report_seconds, pause_seconds] : {std::pair(0.001, 0.1), {0.5, 1.5}, {20, 5}}) {
+    Site site;
+    Promotion promotion({}, 0);
+    ASSERT_TRUE(promotion.advance(site.respond(promotion.request()), 0, report_seconds).has_value());
+    EXPECT_DOUBLE_EQ(promotion.pause_seconds(), pause_seconds);
+  }
 }
 
 }  // namespace

@@ -53,9 +53,12 @@ void SourceFollower::refresh() {
   transactions_.timer().refresh();
 }
 
-std::int64_t SourceFollower::refresh_age_ms() {
-  return std::max({timer_.refresh_age_ms(), offsets_.timer().refresh_age_ms(), transactions_.refresh_age_ms(),
-                   access_.refresh_age_ms()});
+void SourceFollower::report_rounds(MirrorReport& report) {
+  report.topic_refresh_age_ms = timer_.refresh_age_ms();
+  report.topic_refresh_progress = topics_.refresh_progress();
+  report.refresh_age_ms = std::max({report.topic_refresh_age_ms, offsets_.timer().refresh_age_ms(),
+                                    transactions_.refresh_age_ms(), access_.refresh_age_ms()});
+  report.groups = offsets_.report();
 }
 
 MirrorError SourceFollower::error() const {

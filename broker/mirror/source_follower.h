@@ -37,11 +37,11 @@ class SourceFollower final : private LeadershipListener {
   const TopicSync& topics() const { return topics_; }
   const TransactionCopier& transactions() const { return transactions_; }
   const LedPartitions& led() const { return led_; }
-  MirrorGroupsReport groups() const { return offsets_.report(); }
+  /// Adds the groups, and the age and the progress of the refreshes.
+  void report_rounds(MirrorReport& report);
   /// About no particular topic.
   MirrorError error() const;
   MirrorError error_of(const TopicImage& topic, bool of_refresh) const;
-  std::int64_t refresh_age_ms();
 
  private:
   void leadership_gained(Partition& partition) override;

@@ -13,9 +13,11 @@
 
 #include "broker/api/node.h"
 #include "broker/mirror/check/comparison.h"
+#include "broker/mirror/limits.h"
 #include "broker/mirror/mirror.h"
 #include "broker/runtime/client_scheduler.h"
 #include "broker/runtime/spawn.h"
+#include "broker/runtime/workers.h"
 
 namespace braid::broker {
 namespace {
@@ -42,15 +44,21 @@ boost::asio::awaitable<void> serve_mirror_request(Node& node, MirrorRequest requ
                                                   Permissions visible, ReplyHead head, ReplyPromise promise) {
   const bool is_local = is_between_brokers(request);
   MirrorResponse response = co_await node.mirror.respond(std::move(request));
-  std::erase_if(response.report.topics, [&](const auto& entry) {
-    const AclResource topic = topic_resource(entry.first);
-    return !visible.allows(AclOperation::kDescribe, topic) || (!is_local && own.denies(AclOperation::kDescribe, topic));
-  });
-  std::erase_if(response.report.groups.listed, [&](const MirrorGroupReport& group) {
-    return !visible.allows(AclOperation::kDescribe, group_resource(group.id));
-  });
-  if (response.findings) hide_findings(*response.findings, own);
-  promise.complete(mirror_reply(head, response));
+  const auto respond = [&] {
+    std::erase_if(response.report.topics, [&](const auto& entry) {
+      const AclResource topic = topic_resource(entry.first);
+      return !visible.allows(AclOperation::kDescribe, topic) ||
+             (!is_local && own.denies(AclOperation::kDescribe, topic));
+    });
+    std::erase_if(response.report.groups.listed, [&](const MirrorGroupReport& group) {
+      return !visible.allows(AclOperation::kDescribe, group_resource(group.id));
+    });
+    if (response.findings) hide_findings(*response.findings, own);
+    promise.complete(mirror_reply(head, response));
+    response = {};  // freeing a large report is no work for the lane either
+  };
+  if (response.report.topics.size() <= kMirrorReportedItemsPerTurn) co_return respond();
+  co_await node.workers.finish(node.lane.loop(), respond);
 }
 
 }  // namespace

@@ -66,8 +66,11 @@ boost::asio::awaitable<protocol::Result<void>> keep_producer_ids_above(const Mir
 
 boost::asio::awaitable<ClusterReport> gather_reports(const MirrorContext& context, MirrorRequest request) {
   request.action = MirrorRequest::Action::kLocalStatus;
-  ClusterReport all{context.local_report(request)};
-  return ask_other_brokers(context, std::move(request), std::move(all));
+  auto reporting = context.local_report(request);
+  ClusterReport all;
+  all.report = co_await std::move(reporting);
+  auto asking = ask_other_brokers(context, std::move(request), std::move(all));
+  co_return co_await std::move(asking);
 }
 
 boost::asio::awaitable<ClusterReport> ask_other_brokers(const MirrorContext& context, MirrorRequest request,

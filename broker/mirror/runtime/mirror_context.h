@@ -29,7 +29,7 @@ struct MirrorContext {
   ShareCoordinator& shares;
   Peers& peers;
   const Config& config;
-  std::function<MirrorReport(const MirrorRequest&)> local_report = {};
+  std::function<boost::asio::awaitable<MirrorReport>(MirrorRequest)> local_report = {};
 
   boost::asio::io_context& loop() const { return registry.lane().loop(); }
   protocol::Instant now() const { return registry.lane().clock().now(); }

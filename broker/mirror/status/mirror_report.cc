@@ -50,6 +50,8 @@ void MirrorReport::merge(const MirrorReport& other) {
   notices.merge(other.notices);
   transactions_attempt_age_ms = std::max(transactions_attempt_age_ms, other.transactions_attempt_age_ms);
   groups.merge(other.groups);
+  topic_refresh_age_ms = std::max(topic_refresh_age_ms, other.topic_refresh_age_ms);
+  topic_refresh_progress += std::min(other.topic_refresh_progress, INT64_MAX - topic_refresh_progress);
   for (const auto& [name, theirs] : other.topics) {
     const auto [place, is_new] = topics.try_emplace(name, theirs);
     if (is_new) continue;
@@ -135,6 +137,8 @@ protocol::Bytes encode_mirror_response(const MirrorResponse& response) {
   data.group_progress = report.groups.progress;
   data.group_refresh_age_ms = report.groups.refresh_age_ms;
   data.group_notice = report.groups.notice;
+  data.topic_refresh_age_ms = report.topic_refresh_age_ms;
+  data.topic_refresh_progress = report.topic_refresh_progress;
   return protocol::encode_to_bytes(data, 0);
 }
 
@@ -176,6 +180,8 @@ protocol::Result<MirrorResponse> decode_mirror_response(protocol::ByteView body)
     response.report.notices.add_omitted(listed.kind, listed.omitted);
   }
   response.report.transactions_attempt_age_ms = data.transactions_attempt_age_ms;
+  response.report.topic_refresh_age_ms = data.topic_refresh_age_ms;
+  response.report.topic_refresh_progress = std::max<std::int64_t>(data.topic_refresh_progress, 0);
   MirrorGroupsReport& groups = response.report.groups;
   for (const auto& each : data.groups)
     groups.listed.push_back({std::string(each.id), std::string(each.type), each.offset_count, each.has_moved,

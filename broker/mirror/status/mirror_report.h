@@ -82,6 +82,9 @@ struct MirrorReport {
   /// Like `refresh_age_ms` for the transactional ids alone, but a failed attempt counts too. 0 if none is to be made.
   std::int64_t transactions_attempt_age_ms = 0;
   MirrorGroupsReport groups = {};
+  /// Like `refresh_age_ms` for the topics and their configuration alone, and a number that changes while it advances.
+  std::int64_t topic_refresh_age_ms = 0;
+  std::int64_t topic_refresh_progress = 0;
 
   /// Adds another broker's report. A topic is as far as it is on the broker that is furthest behind.
   void merge(const MirrorReport& other);

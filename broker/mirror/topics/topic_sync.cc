@@ -137,7 +137,11 @@ asio::awaitable<bool> TopicSync::follow(bool all) {
     const auto some = std::span(names).subspan(first, std::min(kMirrorTopicsPerStep, names.size() - first));
     const bool created_some = co_await follow_some(some);
     created = created || created_some;
+    if (all && error_.empty())
+      furthest_refresh_step_ =
+          std::max(furthest_refresh_step_, static_cast<std::int64_t>(first / kMirrorTopicsPerStep) + 1);
   }
+  if (all && error_.empty()) completed_refresh_steps_ += std::exchange(furthest_refresh_step_, 0);
   co_return created;
 }
 

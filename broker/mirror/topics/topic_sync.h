@@ -31,6 +31,8 @@ class TopicSync {
   const SourceTopics& source() const { return source_; }
   /// Changes when list() finds that the source or the local metadata has changed, and when a topic's error changes.
   std::uint64_t version() const { return version_; }
+  /// Rises while follow() of all topics gets further than the failed attempts since the last complete one.
+  std::int64_t refresh_progress() const { return completed_refresh_steps_ + furthest_refresh_step_; }
   const MirrorError& error() const { return error_; }
   /// What keeps a topic of the source or a local mirror from being current. `local` is null if there is none.
   MirrorError error_of(const std::string& name, const TopicImage* local) const;
@@ -56,6 +58,8 @@ class TopicSync {
   std::string last_settled_;
   std::shared_ptr<const MetadataImage> image_;  // as of the last list()
   std::uint64_t version_ = 1;
+  std::int64_t completed_refresh_steps_ = 0;
+  std::int64_t furthest_refresh_step_ = 0;
   UnmatchedPatternLog unmatched_;
   std::set<std::string> logged_keys_;  // of the settings that differ from the source's
 

@@ -14,7 +14,6 @@ namespace braid::broker {
 
 namespace {
 
-constexpr double kMirrorPollSeconds = 0.1;
 constexpr double kMirrorProgressSeconds = 2;
 
 Outcome<MirrorReport> call_mirror(ClientSession& session, const MirrorRequest& request) {
@@ -85,7 +84,7 @@ Outcome<> drive_promotion(ClientSession& session, Promotion& promotion) {
       noted_at = asked_at;
       session.note("waiting: " + promotion.waiting_for());
     }
-    client::wait_for_events(-1, 0, kMirrorPollSeconds);
+    client::wait_for_events(-1, 0, promotion.pause_seconds());
   }
 }
 
