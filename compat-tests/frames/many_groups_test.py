@@ -52,10 +52,11 @@ class ManyGroups(unittest.TestCase):
         self.check_repeated(self.client.round_trip(repeated("offset_fetch", 8, "groups", group, GROUPS)), single, GROUPS)
 
     def test_consumer_group_describe(self) -> None:
-        member = ConsumerMember("c", "m", subscribed_topic_names=TOPICS)
-        eventually(lambda: member.heartbeat(self.broker.port) and member.partition_count() == len(TOPICS), "an assignment")
+        member = ConsumerMember("c", "m", subscribed_topic_names=[name.ljust(240, "x") for name in TOPICS])
+        self.assertEqual(member.heartbeat(self.broker.port)["error_code"], 0)
+        count = 700  # more than 64 MiB of names
         single = self.client.round_trip(request("consumer_group_describe", 0, {"group_ids": ["c"]}))
-        self.check_repeated(self.client.round_trip(repeated("consumer_group_describe", 0, "group_ids", "c", GROUPS)), single, GROUPS)
+        self.check_repeated(self.client.round_trip(repeated("consumer_group_describe", 0, "group_ids", "c", count)), single, count)
 
     def test_unread_responses_count_as_fetch_memory_and_leave_it_for_the_temporary_file(self) -> None:
         group, count = {"group_id": "g", "topics": None}, 127
