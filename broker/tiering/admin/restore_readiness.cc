@@ -6,6 +6,7 @@
 #include <set>
 #include "broker/config/excerpt.h"
 #include "broker/metadata/tiering_records.h"
+#include "broker/partition/remote/remote_folders.h"
 #include "broker/tiering/admin/bucket_reports.h"
 #include "broker/tiering/admin/restore_journal.h"
 #include "broker/tiering/admin/unsaved_uploads.h"

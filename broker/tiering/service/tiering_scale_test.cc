@@ -46,6 +46,7 @@ TEST(TieringAtScale, NewTopicsWithoutUploadsAreSavedTogether) {
   tiered.create();
   tiered.append(1);
   std::vector<MetadataRecord> records;
+  records.reserve(kTopicCount);
   for (std::uint64_t number = 0; number < kTopicCount; ++number)
     records.push_back(records_of_topic(protocol::uuid_from_halves(7, number), std::to_string(number), 1, {}).front());
   tiered.commit(records);
