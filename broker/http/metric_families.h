@@ -42,9 +42,10 @@ class MetricFamilies {
   template <class Items, class AddItem>
   void add_each(const Items& items, AddItem add_item) {
     protocol::check(!families_.empty() && !families_.back().add_next, "a family has one list of items");
-    families_.back().add_next = [next = items.begin(), end = items.end(), add_item](MetricFamilies& page) mutable {
+    families_.back().add_next = [next = items.begin(), end = items.end(),
+                                 adds = std::move(add_item)](MetricFamilies& page) mutable {
       if (next == end) return false;
-      add_item(*next++, page);
+      adds(*next++, page);
       return true;
     };
   }
