@@ -17,7 +17,7 @@ namespace {
 using std::chrono::milliseconds;
 
 TEST(TieringAtScale, OneRoundCommitsMoreThanFitsIntoOneDecision) {
-  TieredNode tiered({{"remote.log.manager.task.interval.ms", "30000"}});
+  TieredNode tiered(TestNode::Settings{{"remote.log.manager.task.interval.ms", "30000"}});
   const auto count = static_cast<std::int32_t>(kTieringCommitBytesMax / recorded_bytes({}) + 10);
   tiered.create({{"remote.upload.ms", "3600000"}}, "t", count);
   std::vector<MetadataRecord> generation;
