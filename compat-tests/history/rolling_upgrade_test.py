@@ -37,7 +37,7 @@ from rules import findings
 from security.token_client import TokenClient, token_settings
 
 PREVIOUS_RELEASE = "8c9d365"
-PREVIOUS_LEVEL, LEVEL = 1, 8
+PREVIOUS_LEVEL, LEVEL = 1, 9
 RELOCATION_KEY_LEVEL = 5
 SEED = int(os.environ.get("BRAID_SEED") or random.SystemRandom().randrange(1 << 32))
 LEVEL_RAISED = "a higher feature level"
