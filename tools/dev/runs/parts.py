@@ -242,6 +242,9 @@ ROTATION = {
     "soak": with_new_seeds(script("every feature at once, under faults for 30 minutes", "history/soak_test.py", BRAID_SOAK_FAULTS="1")),
     LONG_SOAK: with_new_seeds(lasting(7500, script("every feature at once, under faults for two hours", "history/soak_test.py",
                                                    BRAID_SOAK_FAULTS="1", BRAID_SOAK_SECONDS="7200"))),
+    **{f"30,000 topics beside the suite, {layout}": script(f"braid compat beside 30,000 quiet topics, {layout}", "side_by_side/working_brokers_test.py",
+                                                           "OnBraid", BRAID_QUIET_TOPICS="30000", BRAID_LAYOUT=layout)
+       for layout in ("hybrid", "shared-log")},
     "replication simulation": simulated_clusters("simulated clusters", "run", 10_000),
     "tiering simulation": simulated_clusters("simulated clusters with a bucket", "run-tiered", 5000),
     "frames": with_new_seeds(script("a million bad frames", "frames/frames_test.py", BRAID_RANDOM_FRAMES="1000000")),
