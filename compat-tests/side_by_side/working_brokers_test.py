@@ -38,6 +38,8 @@ class Case(unittest.TestCase):
     def assert_passes(self, cluster, absent=()):
         """Every feature but the absent ones must pass."""
         with cluster, tempfile.TemporaryDirectory(prefix="braid-") as out:
+            if quiet_topics.COUNT:  # their groups are listed only once the coordinators have loaded them
+                braid.eventually(lambda: sum(api == "list_groups" for api, _ in resources(cluster)) >= quiet_topics.COUNT, "the quiet groups")
             before = resources(cluster)
             done = braid.run("compat", f"--bootstrap-server={cluster.brokers[1].address}", f"--out={out}", seconds=10 * braid.PATIENCE_SECONDS)
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
