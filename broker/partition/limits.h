@@ -28,8 +28,8 @@ inline constexpr std::chrono::milliseconds kMappingSweepInterval{250};
 /// anyway.
 inline constexpr std::size_t kFetchResponseBytesPreferred = std::size_t{8} << 20;
 
-/// Lagging partitions share such a response in slices of at least this size.
-inline constexpr std::size_t kFetchSliceBytesMin = std::size_t{64} << 10;
+/// Lagging partitions share such a response in portions of at least this size.
+inline constexpr std::size_t kFetchPortionBytesMin = std::size_t{64} << 10;
 
 /// A round of a fetch plans this much beyond the response's limit, so that a rough estimate rarely costs another round.
 inline constexpr std::size_t kFetchRoundSlackBytes = std::size_t{64} << 10;

@@ -11,7 +11,7 @@ struct ReadBudget {
   std::size_t bytes_left = 0;
   bool first_batch_exempt = true;  // the first batch of all may exceed every limit, so that a consumer makes progress
   std::size_t first_batch_bytes_max = 0;  // a partition's first batch may exceed its limit up to this size
-  bool aligns_slices = false;  // partitions may get less than their limits, to stay close together in a shared log
+  bool ends_together = false;  // partitions may get less than their limits, to stay close together in a shared log
   std::size_t sweep_bytes =
       0;  // unless 0, a shared log returns only about this much: the batches that come first in it
 

@@ -10,6 +10,7 @@
 #include "storage/commitlog/maintenance/chore_order.h"
 #include "storage/commitlog/maintenance/file_end.h"
 #include "storage/commitlog/state/slice_map.h"
+#include "storage/commitlog/write/log_writer.h"
 #include "storage/errors.h"
 #include "storage/limits.h"
 
@@ -44,6 +45,8 @@ CommitLogBackground::CommitLogBackground(OpenShard& shard, RecoveredShard& recov
     return state;
   });
 }
+
+CommitLogBackground::~CommitLogBackground() = default;
 
 Result<void> CommitLogBackground::start(protocol::WallTime now) {
   TRY_DO(blocks_.start());
@@ -106,6 +109,14 @@ void CommitLogBackground::abandon() {
   shard_.files.cached().forget("commitlog");
   shard_.queue_files.forget("consumequeue");
 }
+
+Result<Step> CommitLogBackground::write_out(Instant now) { return writer_->step(now); }
+
+std::optional<Instant> CommitLogBackground::next_write_out() const { return writer_->next_sync(); }
+
+bool CommitLogBackground::wants_background_sync() const { return writer_->wants_background_sync(); }
+
+Result<void> CommitLogBackground::background_sync() { return writer_->sync(); }
 
 void CommitLogBackground::appended(const ShardPartition& partition, const EntryHeader& header,
                                    std::size_t waiting_before) {

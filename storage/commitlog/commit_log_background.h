@@ -12,12 +12,13 @@
 #include "storage/commitlog/maintenance/queue_trim.h"
 #include "storage/commitlog/maintenance/slice_digests.h"
 #include "storage/commitlog/maintenance/tag_backfill.h"
-#include "storage/commitlog/write/log_writer.h"
 #include "storage/space/spare_file.h"
+#include "storage/threads/background_work.h"
 #include "storage/threads/concurrent_work.h"
 
 namespace braid::storage {
 
+class LogWriter;
 enum class ChoreKind : std::uint8_t;
 
 /// The writer and the maintenance of a CommitLogStore. Each maintenance class decides when it has a task, and
@@ -26,6 +27,9 @@ class CommitLogBackground final : public BackgroundWork, private ConcurrentWork 
  public:
   /// The shard must outlive this object. Takes the freed files and the unchecked queues out of `recovered`.
   CommitLogBackground(OpenShard& shard, RecoveredShard& recovered);
+  ~CommitLogBackground() override;
+  CommitLogBackground(const CommitLogBackground&) = delete;
+  CommitLogBackground& operator=(const CommitLogBackground&) = delete;
 
   /// Prepares the first blocks, starts the writer and syncs the incarnation entry, which precedes all other appends.
   Result<void> start(protocol::WallTime now);
@@ -67,8 +71,8 @@ class CommitLogBackground final : public BackgroundWork, private ConcurrentWork 
   QueueFormats& queue_formats() { return queue_formats_; }
   QueueRepair& queue_repair() { return queue_repair_; }
 
-  Result<Step> write_out(protocol::Instant now) override { return writer_->step(now); }
-  std::optional<protocol::Instant> next_write_out() const override { return writer_->next_sync(); }
+  Result<Step> write_out(protocol::Instant now) override;
+  std::optional<protocol::Instant> next_write_out() const override;
   bool wants_write_out() const override { return shard_.progress.wants_write_out(); }
   std::unique_ptr<Chore> next_chore(protocol::Instant now) override;
   Result<void> finish(std::unique_ptr<Chore> chore) override;
@@ -76,8 +80,8 @@ class CommitLogBackground final : public BackgroundWork, private ConcurrentWork 
 
  private:
   void set_concurrent(bool enabled) override;
-  bool wants_background_sync() const override { return writer_->wants_background_sync(); }
-  Result<void> background_sync() override { return writer_->sync(); }
+  bool wants_background_sync() const override;
+  Result<void> background_sync() override;
   std::unique_ptr<Chore> next_allocation(protocol::Instant now) override;
   bool allocates_concurrently() const;
   std::int64_t reserved_log_bytes() const;

@@ -5,6 +5,7 @@
 
 #include "protocol/base/check.h"
 #include "storage/commitlog/format/control_entry.h"
+#include "storage/commitlog/read/log_reader.h"
 #include "storage/commitlog/state/checkpoint.h"
 #include "storage/errors.h"
 
@@ -75,7 +76,7 @@ PartitionView CommitLogStore::view(PartitionId partition) const {
 }
 
 LogFootprint CommitLogStore::footprint() const {
-  const LogReader::FileBytes reads = shard_.reader.bytes_from_files();
+  const LogReader::FileBytes reads = shard_.reader->bytes_from_files();
   return {.bytes = background_.log_bytes(),
           .checkpoint = background_.checkpoints().stored(),
           .read_bytes = reads.read,
@@ -124,7 +125,7 @@ Result<LogPosition> CommitLogStore::truncate(PartitionId partition, Offset end, 
   if (end < of->start.decided() || end > of->queue.end()) return make_error_code(StorageErrc::offset_out_of_range);
   Offset whole = end;
   if (end > of->queue.begin() && end < of->queue.end()) {
-    TRY(whole, shard_.reader.batch_base(*of, end));
+    TRY(whole, shard_.reader->batch_base(*of, end));
     whole = std::max(whole, of->start.decided());
   }
   if (whole != end) epoch.reset();
@@ -174,6 +175,14 @@ Result<ReadPlan> CommitLogStore::plan_read(PartitionId partition, const ReadRequ
                            (planned->extents.empty() || shard_.tail.holds(planned->extents.front().begin));
   return ReadPlan{partition, request, from->identity->generation.load(), from_memory, std::move(planned)};
 }
+
+Result<ReadBatches> CommitLogStore::read(const ReadPlan& plan) { return shard_.reader->read(plan); }
+
+ReadResults CommitLogStore::read_many(std::span<const ReadPlan> plans, ReadBudget budget) {
+  return shard_.reader->read_many(plans, budget);
+}
+
+std::optional<FilePosition> CommitLogStore::locate(const ReadPlan& plan) { return shard_.reader->locate(plan); }
 
 std::optional<Placement> CommitLogStore::estimate_placement(PartitionId partition, Offset from) const {
   const ShardPartition* const of = shard_.state.partition(partition);

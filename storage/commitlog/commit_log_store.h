@@ -49,10 +49,8 @@ class CommitLogStore final : public LogStore {
   Result<LogPosition> reset(PartitionId partition, Offset start, NextEpoch epoch = {}) override;
   Result<LogPosition> trim(PartitionId partition, Offset start) override;
   Result<ReadPlan> plan_read(PartitionId partition, const ReadRequest& request) override;
-  Result<ReadBatches> read(const ReadPlan& plan) override { return shard_.reader.read(plan); }
-  ReadResults read_many(std::span<const ReadPlan> plans, ReadBudget budget) override {
-    return shard_.reader.read_many(plans, budget);
-  }
+  Result<ReadBatches> read(const ReadPlan& plan) override;
+  ReadResults read_many(std::span<const ReadPlan> plans, ReadBudget budget) override;
   std::optional<Placement> estimate_placement(PartitionId partition, Offset from) const override;
   Offset find_time(PartitionId partition, std::int64_t timestamp) const override;
   void keep_state(PartitionId partition, Offset as_of, ByteView state) override;
@@ -74,7 +72,7 @@ class CommitLogStore final : public LogStore {
   /// Appends the partition's kept state to the log. Fails like reserve().
   Result<LogPosition> persist_state(PartitionId partition);
   /// Any thread. The first entry that the plan reads, unless its place is lost. Waits for the disk.
-  std::optional<FilePosition> locate(const ReadPlan& plan) { return shard_.reader.locate(plan); }
+  std::optional<FilePosition> locate(const ReadPlan& plan);
 
  private:
   CommitLogStore(FileSystem& files, const CommitLogOptions& options, const Identity& identity,

@@ -1,20 +1,23 @@
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
-#include <utility>
+#include <memory>
 
 #include "storage/commitlog/format/identity.h"
-#include "storage/commitlog/read/log_reader.h"
 #include "storage/commitlog/recovery/recovery.h"
 #include "storage/commitlog/state/log_files.h"
 #include "storage/commitlog/write/control_log.h"
 #include "storage/commitlog/write/page_cache_bypass.h"
+#include "storage/consumequeue/consume_queue_files.h"
 #include "storage/consumequeue/limits.h"
+#include "storage/env/open_files.h"
+#include "storage/errors.h"
 #include "storage/flush_policy.h"
 #include "storage/limits.h"
 
 namespace braid::storage {
+
+class LogReader;
 
 struct CommitLogOptions {
   Identity new_store;  // ids, seed and file size of a store that is made; an existing one keeps its own
@@ -47,13 +50,10 @@ struct CommitLogOptions {
 /// belong to the lane, except where their classes say otherwise.
 struct OpenShard {
   /// The file system must outlive this object. Takes the state out of `recovered`.
-  OpenShard(FileSystem& directory, const CommitLogOptions& chosen, const Identity& stored, RecoveredShard& recovered)
-      : files(directory, {stored.file_bytes}),
-        options(chosen),
-        identity(stored),
-        opened_at(recovered.end),
-        report(recovered.report),
-        state(std::move(recovered.state)) {}
+  OpenShard(FileSystem& directory, const CommitLogOptions& chosen, const Identity& stored, RecoveredShard& recovered);
+  ~OpenShard();
+  OpenShard(const OpenShard&) = delete;
+  OpenShard& operator=(const OpenShard&) = delete;
 
   LogFiles files;  // the whole directory
   const CommitLogOptions options;
@@ -69,11 +69,7 @@ struct OpenShard {
   ControlLog control{appender, progress, state};
   OpenFiles queue_files{files, options.open_queue_files_max};
   ConsumeQueueFiles queues{files, queue_files, "consumequeue"};
-  LogReader reader{
-      {geometry, identity.seed, std::min(geometry.entry_bytes_max(), identity.unsynced_bytes_max), opened_at},
-      tail,
-      files.cached(),
-      queues};
+  const std::unique_ptr<LogReader> reader;
 };
 
 }  // namespace braid::storage

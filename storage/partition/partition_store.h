@@ -11,16 +11,23 @@
 #include <utility>
 #include <vector>
 
+#include "storage/commitlog/maintenance/space_reserve.h"
 #include "storage/log_store.h"
 #include "storage/offsets/start_offset.h"
+#include "storage/partition/catalog_writer.h"
 #include "storage/partition/metered_file_system.h"
+#include "storage/partition/partition_options.h"
 #include "storage/partition/partition_recovery.h"
-#include "storage/partition/partition_writer.h"
 #include "storage/partition/recent_batches.h"
+#include "storage/partition/write_budget.h"
+#include "storage/partition/write_queue.h"
 #include "storage/statistics/log_footprint.h"
 #include "storage/threads/background_work.h"
+#include "storage/threads/concurrent_work.h"
 
 namespace braid::storage {
+
+class PartitionWriter;
 
 /// Kafka's layout: a directory of segments for each partition (docs/internals/formats/partition_layout.md). LogStore
 /// states the contract and the threads. Unlike in a shared log, a power loss may keep an unsynced batch of one
@@ -31,6 +38,10 @@ class PartitionStore final : public LogStore, public BackgroundWork {
   /// report.errors names the files at fault.
   static Result<std::unique_ptr<PartitionStore>> open(FileSystem& files, const PartitionOptions& options,
                                                       PartitionReport& report);
+  ~PartitionStore() override;
+  PartitionStore(const PartitionStore&) = delete;
+  PartitionStore& operator=(const PartitionStore&) = delete;
+
   /// The clean shutdown, after which the next open scans nothing. No other thread may be using the store.
   Result<void> close();
   /// See OpenedStore::abandon().
@@ -69,15 +80,15 @@ class PartitionStore final : public LogStore, public BackgroundWork {
   static std::optional<FilePosition> locate(const ReadPlan& plan);
   /// Any thread. The first offset after `damaged` at which the plan's segments can be read, or their end.
   static std::optional<Offset> find_readable(const ReadPlan& plan, Offset damaged);
-  Progress progress() const override { return writer_.progress(); }
-  void request_sync() override { writer_.request_sync(); }
+  Progress progress() const override;
+  void request_sync() override;
   BackgroundWork& background() override { return *this; }
-  Result<Step> write_out(protocol::Instant now) override { return writer_.write_out(now); }
-  std::optional<protocol::Instant> next_write_out() const override { return writer_.next_write_out(); }
-  bool wants_write_out() const override { return writer_.wants_write_out(); }
+  Result<Step> write_out(protocol::Instant now) override;
+  std::optional<protocol::Instant> next_write_out() const override;
+  bool wants_write_out() const override;
   std::unique_ptr<Chore> next_chore(protocol::Instant now) override;
   Result<void> finish(std::unique_ptr<Chore> chore) override;
-  ConcurrentWork* concurrent_work() override { return &writer_; }
+  ConcurrentWork* concurrent_work() override;
 
  private:
   /// A partition as the lane sees it, including operations that the writer has not performed yet.
@@ -119,7 +130,7 @@ class PartitionStore final : public LogStore, public BackgroundWork {
   WriteBudget budget_;
   CatalogWriter catalog_writer_;
   WriteQueue queue_;
-  PartitionWriter writer_;
+  const std::unique_ptr<PartitionWriter> writer_;
   std::atomic<std::uint64_t> served_bytes_{0};  // from files
 
   // The lane's.

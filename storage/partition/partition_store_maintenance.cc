@@ -5,6 +5,7 @@
 #include "storage/files/store_lock.h"
 #include "storage/partition/partition_directory.h"
 #include "storage/partition/partition_store.h"
+#include "storage/partition/partition_writer.h"
 
 namespace braid::storage {
 
@@ -18,7 +19,8 @@ PartitionStore::PartitionStore(FileSystem& files, const PartitionOptions& option
       space_reserve_(files_),
       budget_(files_, space_reserve_, options.buffer_bytes),
       catalog_writer_(files_, catalog_, pool_, budget_, options.separate_syncs_max),
-      writer_({files_, options_, pool_, queue_, budget_, space_reserve_, catalog_writer_}),
+      writer_(std::make_unique<PartitionWriter>(
+          PartitionWriter::Parts{files_, options_, pool_, queue_, budget_, space_reserve_, catalog_writer_})),
       recent_(options.recent_bytes) {}
 
 Result<std::unique_ptr<PartitionStore>> PartitionStore::open(FileSystem& files, const PartitionOptions& options,
@@ -46,16 +48,30 @@ Result<std::unique_ptr<PartitionStore>> PartitionStore::open(FileSystem& files, 
   if (store->budget_.is_exhausted()) {  // deletions get the blocks of the text files
     for (const RecoveredPartition& partition : recovered) TRY_DO(remove_text_files(files, partition.log->directory()));
   }
-  TRY_DO(store->writer_.start());
+  TRY_DO(store->writer_->start());
   TRY_DO(store->budget_.measure());
   store->recovery_read_bytes_ = store->files_.read_bytes();
   store->recovered_bytes_ = store->size_bytes();
   return store;
 }
 
+PartitionStore::~PartitionStore() = default;
+
+Progress PartitionStore::progress() const { return writer_->progress(); }
+
+void PartitionStore::request_sync() { writer_->request_sync(); }
+
+Result<Step> PartitionStore::write_out(protocol::Instant now) { return writer_->write_out(now); }
+
+std::optional<protocol::Instant> PartitionStore::next_write_out() const { return writer_->next_write_out(); }
+
+bool PartitionStore::wants_write_out() const { return writer_->wants_write_out(); }
+
+ConcurrentWork* PartitionStore::concurrent_work() { return writer_.get(); }
+
 Result<void> PartitionStore::close() {
   request_sync();
-  const Result<void> drained = writer_.drain();
+  const Result<void> drained = writer_->drain();
   if (drained.has_error()) return progress().failed ? drained : protocol::ok();  // what is left was never acknowledged
   while (catalog_writer_.has_obsolete()) TRY_DO(catalog_writer_.delete_obsolete());
   const Result<void> closed = catalog_writer_.set_run_state(RunState::kClosed);
@@ -105,7 +121,7 @@ std::unique_ptr<StoreChore> PartitionStore::checkpoint_task(protocol::Instant no
   if (changed == 0 || now < checkpoint_retry_at_ || budget_.is_exhausted()) return nullptr;
   if (!checkpoint_at_) checkpoint_at_ = now + kRecoveryPointInterval;
   // Only a segment that the catalog lists is known to be missing if it disappears.
-  if (writer_.take_rolled()) checkpoint_at_ = std::min(*checkpoint_at_, now + kRollCheckpointDelay);
+  if (writer_->take_rolled()) checkpoint_at_ = std::min(*checkpoint_at_, now + kRollCheckpointDelay);
   const std::int64_t interval_bytes = std::max(kCheckpointIntervalBytes, changed * kCheckpointBytesPerPartition);
   if (now < *checkpoint_at_ && written.value - checkpointed_.value < interval_bytes) return nullptr;
   checkpoint_at_.reset();
@@ -124,7 +140,7 @@ Result<void> PartitionStore::finish(std::unique_ptr<Chore> chore) {
   task_running_ = false;
   const auto& task = static_cast<const StoreChore&>(*chore);
   if (task.outcome().has_error() && !task.found_disk_full()) {
-    writer_.fail();
+    writer_->fail();
     return task.outcome();
   }
   task.settle();

@@ -40,6 +40,7 @@ LogPosition WriteQueue::append(const std::shared_ptr<PartitionLog>& log, Slot& s
   write.now = batch.now;
   WriteGroup& group = groups_.back();
   (batch.durability == Durability::kSynced ? group.has_sync_writes : group.has_async_writes) = true;
+  if (batch.durability == Durability::kSynced) ++durable_batches_;
   return advance(stamped.size());
 }
 
@@ -64,6 +65,16 @@ void WriteQueue::end_group() {
 bool WriteQueue::empty() const {
   const std::lock_guard lock(mutex_);
   return groups_.empty();
+}
+
+LogPosition WriteQueue::end() const {
+  const std::lock_guard lock(mutex_);
+  return end_;
+}
+
+std::int64_t WriteQueue::durable_batches() const {
+  const std::lock_guard lock(mutex_);
+  return durable_batches_;
 }
 
 std::list<WriteGroup> WriteQueue::take() {

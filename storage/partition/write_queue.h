@@ -60,6 +60,10 @@ class WriteQueue {
   void end_group();
 
   bool empty() const;
+  /// The position after the last operation.
+  LogPosition end() const;
+  /// How many batches have asked for an fsync since the store was opened.
+  std::int64_t durable_batches() const;
   std::list<WriteGroup> take();
 
  private:
@@ -72,6 +76,7 @@ class WriteQueue {
   std::unordered_set<std::string> changed_;  // directories that have a change in the last group
   bool is_group_ended_ = false;
   LogPosition end_;
+  std::int64_t durable_batches_ = 0;
 };
 
 }  // namespace braid::storage

@@ -87,8 +87,8 @@ Appended RelocatingStore::append(PartitionId partition, const Batch& batch, Rese
 
 ReadResults RelocatingStore::read_many(std::span<const ReadPlan> plans, ReadBudget budget) {
   ReadResults results;
-  // Slices add up to about the budget, so reading all those of the log first, in one sweep, wastes little.
-  if (budget.aligns_slices && std::ranges::any_of(plans, RelocatedReader::is_relocated)) {
+  // The limits of the partitions add up to about the budget, so reading those in the log first wastes little.
+  if (budget.ends_together && std::ranges::any_of(plans, RelocatedReader::is_relocated)) {
     protocol::RecycledVector<ReadPlan> in_log;
     std::ranges::remove_copy_if(plans, std::back_inserter(in_log), RelocatedReader::is_relocated);
     ReadResults swept = read_many(in_log, budget);

@@ -10,7 +10,11 @@
 namespace braid::storage {
 
 /// What a step of the writer found to do.
-enum class Step : std::uint8_t { kIdle, kWorked };
+enum class Step : std::uint8_t {
+  kIdle,
+  kWorked,
+  kGathering,  // the GroupCommit waits for more writes; only after ConcurrentWork::set_concurrent(true)
+};
 
 /// Something that maintenance should do; made and finished on the lane, done elsewhere.
 class Chore {
@@ -30,7 +34,7 @@ class BackgroundWork {
   /// Writer thread: writes what has gathered as one group, syncs when due. kIdle: nothing to do until the next
   /// append, request_sync, or the interval of async mode. An error is final: see Progress::failed.
   virtual Result<Step> write_out(protocol::Instant now) = 0;
-  /// Writer thread, after kIdle: when there is something to do though nobody asks, a sync of async mode.
+  /// Writer thread, after kIdle or kGathering: when to call write_out() again if nothing is appended before.
   virtual std::optional<protocol::Instant> next_write_out() const = 0;
   /// Any thread: something is not written yet, or a sync is asked for; write_out() should come soon.
   virtual bool wants_write_out() const = 0;

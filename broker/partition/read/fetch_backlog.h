@@ -45,9 +45,10 @@ class FetchBacklog {
   struct Limits {
     std::size_t bytes = 0;
     std::size_t partitions = 0;
+    std::size_t bytes_min = 0;  // the windows are extended until they should yield this much
   };
 
-  /// Whether a partition has so little of the log that a slice of a response would span too much of it.
+  /// Whether a partition has so little of the log that its portion of a response would span too much of it.
   static bool is_sparse(const storage::Placement& placement);
 
   bool empty() const { return by_age_.empty(); }

@@ -58,10 +58,10 @@ VisibleReader::Read& VisibleReader::append(const Partition& partition, storage::
 
 std::size_t VisibleReader::add(const Partition& partition, storage::ReadRequest request, Isolation isolation) {
   const Read& added = append(partition, request, isolation);
-  if (totals_.large_reads < kFetchResponseBytesPreferred / kFetchSliceBytesMin) {
+  if (totals_.large_reads < kFetchResponseBytesPreferred / kFetchPortionBytesMin) {
     const std::size_t expected = estimate_bytes(partition, added.request);
     totals_.expected_bytes += expected;
-    if (expected > kFetchSliceBytesMin) ++totals_.large_reads;
+    if (expected > kFetchPortionBytesMin) ++totals_.large_reads;
   }
   return reads_.size() - 1;
 }
@@ -80,14 +80,14 @@ void VisibleReader::begin_with(std::size_t index) {
   first_ = index;
 }
 
-// Equal slices keep the partitions at about the same place in a shared log, so that it is read sequentially.
+// Equal portions keep the partitions at about the same place in a shared log, so that it is read sequentially.
 std::size_t VisibleReader::shrink(std::size_t requested, std::int64_t bytes_min) {
   if (std::cmp_greater(bytes_min, kFetchResponseBytesPreferred / 2)) return requested;
   const std::size_t preferred = std::max(kFetchResponseBytesPreferred, totals_.partition_bytes_max);
   if (requested <= preferred) return requested;
   const bool has_equal_limits = totals_.requested_bytes == reads_.size() * totals_.partition_bytes_max;
   if (has_equal_limits && totals_.expected_bytes > preferred && totals_.large_reads > 0) {
-    totals_.slice_bytes = preferred / totals_.large_reads;
+    totals_.portion_bytes = preferred / totals_.large_reads;
     totals_.first_batch_bytes_max = totals_.partition_bytes_max;
   }
   return preferred;
@@ -149,7 +149,7 @@ VisibleReader::Round VisibleReader::plan_round(std::size_t bytes_max) {
   if (round_end_ == reads_.size() || totals_.full) return Round::kNone;
   budget_ = {bytes_max - std::min(bytes_max, totals_.read_bytes), totals_.read_bytes == 0,
              totals_.first_batch_bytes_max};
-  budget_.aligns_slices = totals_.first_batch_bytes_max > 0;
+  budget_.ends_together = totals_.first_batch_bytes_max > 0;
   round_begin_ = round_end_;
   if (reads_[round_begin_].filtered) {
     ++round_end_;
@@ -172,14 +172,14 @@ VisibleReader::Round VisibleReader::plan_round(std::size_t bytes_max) {
       if (const std::optional<Round> round = plan_remote_round(next, *partition)) return *round;
     }
     storage::ReadRequest request = next.request;
-    request.bytes_max = std::min({request.bytes_max, totals_.slice_bytes, budget_.bytes_left});
+    request.bytes_max = std::min({request.bytes_max, totals_.portion_bytes, budget_.bytes_left});
     auto plan = partition->store().plan_read(*partition, request);
     if (plan.has_error()) {
       next.outcome.error = plan.error();
       continue;
     }
     expected_bytes += next.window_bytes > 0 ? next.window_bytes
-                                            : std::min(totals_.slice_bytes, estimate_bytes(*partition, next.request));
+                                            : std::min(totals_.portion_bytes, estimate_bytes(*partition, next.request));
     next.generation = plan->generation;
     if (mapped_reads_ != nullptr && !plan->from_memory) plan->mappings = mapped_reads_->mappings(partition->store());
     uses_mappings_ = uses_mappings_ || plan->mappings != nullptr;
@@ -190,7 +190,7 @@ VisibleReader::Round VisibleReader::plan_round(std::size_t bytes_max) {
 
 std::optional<VisibleReader::Round> VisibleReader::plan_remote_round(Read& remote, const Partition& partition) {
   storage::ReadRequest request = remote.request;
-  request.bytes_max = std::min(request.bytes_max, totals_.slice_bytes);
+  request.bytes_max = std::min(request.bytes_max, totals_.portion_bytes);
   RemoteRound round = RemoteRound::collect(*registry_.remote_reader(), partition, request, budget_);
   if (round.bytes == 0 && round.next < request.end && !is_remote(partition, round.next)) {
     remote.request.from = round.next;

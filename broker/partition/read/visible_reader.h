@@ -124,13 +124,13 @@ class VisibleReader {
   };
   struct Totals {
     std::size_t requested_bytes = 0;
-    std::size_t slice_bytes = SIZE_MAX;  // no partition gets more
+    std::size_t portion_bytes = SIZE_MAX;  // no partition gets more
     std::size_t first_batch_bytes_max = 0;
     std::size_t read_bytes = 0;
     std::size_t mapped_bytes = 0;
     std::size_t available_bytes = 0;
     std::size_t partition_bytes_max = 0;
-    std::size_t large_reads = 0;  // expected to fill a slice
+    std::size_t large_reads = 0;  // expected to fill a portion
     std::size_t expected_bytes = 0;
     bool full = false;
     bool lagging = false;

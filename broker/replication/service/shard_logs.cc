@@ -155,14 +155,14 @@ void ShardLogs::start_read(std::uint64_t read_id, std::vector<CatchUpRange> rang
   read->id = read_id;
   read->ranges = std::move(ranges);
   // The partitions share the chunk, so that a shared log is read once and not once for each of them.
-  const std::size_t slice_bytes =
-      std::min(bytes_max, std::max(bytes_max / std::max<std::size_t>(read->ranges.size(), 1), kFetchSliceBytesMin));
-  const storage::ReadBudget budget{.bytes_left = bytes_max, .first_batch_bytes_max = bytes_max, .aligns_slices = true};
+  const std::size_t portion_bytes =
+      std::min(bytes_max, std::max(bytes_max / std::max<std::size_t>(read->ranges.size(), 1), kFetchPortionBytesMin));
+  const storage::ReadBudget budget{.bytes_left = bytes_max, .first_batch_bytes_max = bytes_max, .ends_together = true};
   DiskReads<storage::ReadBatches>::Plans plans;
   for (std::size_t index = 0; index < read->ranges.size(); ++index) {
     const CatchUpRange& range = read->ranges[index];
     const Partition& partition = replica(range.key).partition();
-    auto plan = partition.store().plan_read(partition, {range.from, range.end, slice_bytes});
+    auto plan = partition.store().plan_read(partition, {range.from, range.end, portion_bytes});
     if (plan.has_error()) continue;  // the log start is moving; the Replicator tries again
     if (!plan->from_memory) plan->mappings = mapped_reads_.mappings(partition.store());
     plans.push_back(*std::move(plan));

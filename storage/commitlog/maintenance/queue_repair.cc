@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "storage/commitlog/read/log_reader.h"
 #include "storage/commitlog/recovery/queue_check.h"
 #include "storage/commitlog/state/checkpoint.h"
 #include "storage/limits.h"
@@ -59,7 +60,7 @@ std::unique_ptr<StoreChore> QueueRepair::check_chore() {
 }
 
 std::unique_ptr<StoreChore> QueueRepair::rebuild_chore() {
-  if (shard_.reader.take_doubts())
+  if (shard_.reader->take_doubts())
     for (const auto& [id, partition] : shard_.state.partitions())
       if (partition.identity->queue_doubted.exchange(false)) rebuild_later(id);
   if (rebuild_) std::ranges::copy(rebuild_->drop_stale(), std::back_inserter(damaged_));

@@ -71,7 +71,7 @@ ReadResults LogReader::read_many(std::span<const ReadPlan> plans, ReadBudget bud
 
   MappedLoader mapped({options_.geometry, options_.seed, tail_.begin()}, log_files_, plans.size());
   if (!std::ranges::all_of(plans, &ReadPlan::from_memory)) {
-    if (budget.aligns_slices) align(selections);
+    if (budget.ends_together) align(selections);
     if (!fetch_next_window(plans, selections)) fetch_ahead(selections);
     for (std::size_t i = 0; i < plans.size(); ++i)
       mapped.add(i, plans[i], *planned_of(plans[i]).identity, selections[i].from, selections[i].extents);

@@ -30,8 +30,11 @@ class LogProgress {
   void publish(LogPosition end, bool wants_sync) {
     if (wants_sync) sync_wanted_.store(end.value, std::memory_order_relaxed);
     published_.store(end.value, std::memory_order_release);
+    if (wants_sync) durable_batches_.store(durable_batches() + 1, std::memory_order_release);
   }
   LogPosition published() const { return LogPosition{published_.load(std::memory_order_acquire)}; }
+  /// How many batches have asked for an fsync since the store was opened. Each is published before it is counted.
+  std::int64_t durable_batches() const { return durable_batches_.load(std::memory_order_acquire); }
   /// Any thread: all that is published by now is to be synced.
   void want_sync() {
     const std::int64_t end = published().value;
@@ -97,6 +100,7 @@ class LogProgress {
   mutable std::mutex page_cache_mutex_;
   std::atomic<std::int64_t> published_;
   std::atomic<std::int64_t> sync_wanted_;
+  std::atomic<std::int64_t> durable_batches_{0};
   std::atomic<std::int64_t> want_sync_of_all_{0};
   std::atomic<std::int64_t> written_;
   std::atomic<std::int64_t> synced_;
