@@ -9,6 +9,7 @@
 
 #include "broker/audit/limits.h"
 #include "broker/logging/log.h"
+#include "storage/env/start_thread.h"
 
 namespace braid::broker {
 
@@ -76,7 +77,7 @@ struct AuditFileWriter::Queue {
 
 AuditFileWriter::AuditFileWriter(Append append, Divert divert, std::size_t queued_bytes_max)
     : queue_(std::make_shared<Queue>(std::move(append), std::move(divert), queued_bytes_max)) {
-  std::thread([queue = queue_] { queue->run(); }).detach();
+  storage::start_thread([queue = queue_] { queue->run(); }).detach();
 }
 
 AuditFileWriter::~AuditFileWriter() {

@@ -18,6 +18,7 @@
 #include "broker/runtime/spawn.h"
 #include "protocol/base/check.h"
 #include "storage/cleaner/limits.h"
+#include "storage/env/start_thread.h"
 
 namespace braid::broker {
 namespace {
@@ -48,10 +49,10 @@ LogCleaner::LogCleaner(PartitionRegistry& registry, MetadataLog& metadata, const
       rewrite_internal_(std::move(rewrite_internal)),
       approvals_(std::make_shared<ExpiryApprovals>()),
       cleaner_(*store.parts().relocation, *this, registry.lane().clock()),
-      thread_([this] {
+      thread_(storage::start_thread([this] {
         static_cast<void>(::pthread_setname_np(::pthread_self(), "braid-cleaner"));  // only for `top -H`
         cleaner_.run();
-      }) {}
+      })) {}
 
 LogCleaner::~LogCleaner() {
   {

@@ -9,6 +9,8 @@
 #include <thread>
 #include <utility>
 
+#include "storage/env/start_thread.h"
+
 namespace braid::broker {
 namespace {
 
@@ -62,7 +64,7 @@ struct LogWriter::Queue {
 LogWriter::LogWriter(int descriptor, std::size_t queued_bytes_max, DescribeGap describe_gap,
                      std::size_t essential_bytes_max)
     : queue_(std::make_shared<Queue>(descriptor, queued_bytes_max, std::move(describe_gap), essential_bytes_max)) {
-  std::thread([queue = queue_] { write_all(*queue); }).detach();
+  storage::start_thread([queue = queue_] { write_all(*queue); }).detach();
 }
 
 LogWriter::~LogWriter() {

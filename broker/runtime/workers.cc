@@ -10,6 +10,7 @@
 #include "broker/runtime/limits.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/wake.h"
+#include "storage/env/start_thread.h"
 
 namespace braid::broker {
 namespace {
@@ -55,9 +56,13 @@ class WorkerQueue final : public boost::asio::execution_context::service {
 
 }  // namespace
 
-Workers::Workers(std::size_t threads) : pool_(std::make_unique<boost::asio::thread_pool>(threads)) {}
+// The pool starts no threads itself, because its constructor hangs if one of them fails to start.
+Workers::Workers(std::size_t threads) : pool_(std::make_unique<boost::asio::thread_pool>(0)) {
+  while (threads_.size() < threads)
+    threads_.push_back(storage::start_thread<std::jthread>([&pool = *pool_] { pool.attach(); }));
+}
 
-Workers::~Workers() = default;
+Workers::~Workers() { stop(); }
 
 void Workers::run(Job work) {
   auto& queue = boost::asio::use_service<WorkerQueue>(*pool_);
@@ -76,7 +81,7 @@ boost::asio::awaitable<void> Workers::run_and_wait(boost::asio::io_context& loop
 
 void Workers::stop() {
   pool_->stop();
-  pool_->join();
+  threads_.clear();
 }
 
 }  // namespace braid::broker

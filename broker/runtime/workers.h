@@ -4,6 +4,8 @@
 #include <boost/asio/io_context.hpp>
 #include <cstddef>
 #include <memory>
+#include <thread>
+#include <vector>
 
 #include "broker/runtime/job.h"
 
@@ -34,6 +36,7 @@ class Workers {
   boost::asio::awaitable<void> run_and_wait(boost::asio::io_context& loop, Job work);
 
   std::unique_ptr<boost::asio::thread_pool> pool_;
+  std::vector<std::jthread> threads_;
 };
 
 }  // namespace braid::broker

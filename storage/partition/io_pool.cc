@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "storage/env/io_scheduler.h"
+#include "storage/env/start_thread.h"
 
 namespace braid::storage {
 namespace {
@@ -23,7 +24,7 @@ struct IoPool::Loop {
 };
 
 IoPool::IoPool(std::size_t threads) {
-  while (threads_.size() < threads) threads_.emplace_back([this] { work(); });
+  while (threads_.size() < threads) threads_.push_back(start_thread([this] { work(); }));
 }
 
 IoPool::~IoPool() {

@@ -5,7 +5,7 @@
 namespace braid::broker {
 
 /// A new directory that only this user reads, among the machine's temporary ones; removed with all that is in it at the
-/// end of its life.
+/// end of its life, or at std::quick_exit. A process has one at a time.
 class EphemeralDirectory {
  public:
   /// Empty path: it could not be made.

@@ -9,6 +9,7 @@
 #include "broker/logging/log.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
+#include "storage/env/start_thread.h"
 
 namespace braid::broker {
 
@@ -21,7 +22,7 @@ LeaseGuard::LeaseGuard(const ClusterSettings& settings, std::shared_ptr<const Tl
                        const protocol::Clock& clock)
     : settings_(settings), clock_(clock), etcd_(loop_.context(), settings.etcd_endpoints, std::move(tls)) {
   spawn(loop_.context(), run());
-  thread_ = std::jthread([this] { loop_.run(); });
+  thread_ = storage::start_thread<std::jthread>([this] { loop_.run(); });
   static_cast<void>(::pthread_setname_np(thread_.native_handle(), "braid-lease"));  // only for profiling
 }
 

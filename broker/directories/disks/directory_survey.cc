@@ -10,6 +10,7 @@
 
 #include "broker/directories/limits.h"
 #include "broker/runtime/system_clock.h"
+#include "storage/env/start_thread.h"
 #include "storage/errors.h"
 #include "storage/layout/open_store.h"
 
@@ -25,7 +26,7 @@ std::vector<SurveyedDirectory> survey_in_parallel(const std::vector<std::string>
   for (const std::string& path : paths) {
     std::packaged_task<SurveyedDirectory()> task([&volumes, path] { return survey_directory(volumes, path); });
     results.push_back(task.get_future());
-    std::thread(std::move(task)).detach();  // a hung disk may never let it end
+    storage::start_thread(std::move(task)).detach();  // a hung disk may never let it end
   }
   const SystemClock clock;
   const protocol::Instant deadline = clock.now() + timeout;

@@ -13,6 +13,7 @@
 #include "broker/runtime/random_uuid.h"
 #include "broker/runtime/system_clock.h"
 #include "broker/security/kerberos/kerberos_library.h"
+#include "storage/env/start_thread.h"
 
 namespace braid::broker {
 namespace {
@@ -61,7 +62,7 @@ class KerberosLogin::Renewer : public std::enable_shared_from_this<Renewer> {
     std::unique_lock lock(mutex_);
     if (!thread_.joinable()) {
       random_ = random_uuid().bytes.back() / 255.0;
-      thread_ = std::thread([self = shared_from_this()] { self->run(); });
+      thread_ = storage::start_thread([self = shared_from_this()] { self->run(); });
     }
     std::optional<TicketOutcome> found = look_up(host);
     if (!found && timeout.count() > 0)

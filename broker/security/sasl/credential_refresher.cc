@@ -7,6 +7,7 @@
 
 #include "broker/logging/log.h"
 #include "broker/security/sasl/limits.h"
+#include "storage/env/start_thread.h"
 
 namespace braid::broker {
 
@@ -30,7 +31,8 @@ void CredentialRefresher::add_tls(const std::string& owner, const std::shared_pt
 }
 
 void CredentialRefresher::start() {
-  if (!sources_.empty()) thread_ = std::jthread([this](const std::stop_token& stop) { run(stop); });
+  if (!sources_.empty())
+    thread_ = storage::start_thread<std::jthread>([this](const std::stop_token& stop) { run(stop); });
 }
 
 void CredentialRefresher::run(const std::stop_token& stop) {

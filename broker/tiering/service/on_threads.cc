@@ -5,6 +5,8 @@
 #include <thread>
 #include <vector>
 
+#include "storage/env/start_thread.h"
+
 namespace braid::broker {
 
 void for_each_on_threads(std::size_t count, std::size_t threads, const std::function<void(std::size_t)>& work) {
@@ -13,7 +15,7 @@ void for_each_on_threads(std::size_t count, std::size_t threads, const std::func
     for (std::size_t index = next++; index < count; index = next++) work(index);
   };
   std::vector<std::jthread> others;
-  while (others.size() + 1 < std::min(count, threads)) others.emplace_back(take_work);
+  while (others.size() + 1 < std::min(count, threads)) others.push_back(storage::start_thread<std::jthread>(take_work));
   take_work();
 }
 
