@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/api/fault_set.h"
 #include "broker/cluster_member.h"
 #include "broker/config/endpoint.h"
 #include "broker/config/excerpt.h"
@@ -75,8 +76,13 @@ asio::awaitable<std::string> create_initial_topic(Topics& topics, NewTopic topic
 /// that return a string return why the broker cannot start, or nothing.
 class Broker::Wiring {
  public:
-  Wiring(BrokerSettings settings, const Config& config, Authentication& authentication, const protocol::Clock& clock)
-      : settings_(std::move(settings)), config_(config), authentication_(authentication), clock_(clock) {}
+  Wiring(BrokerSettings settings, const Config& config, Authentication& authentication, const protocol::Clock& clock,
+         TestOptions test_options)
+      : settings_(std::move(settings)),
+        config_(config),
+        authentication_(authentication),
+        clock_(clock),
+        test_options_(std::move(test_options)) {}
 
   std::string open(const std::optional<StorageDesign>& design);
   std::string ensure_topic(NewTopic topic);
@@ -105,12 +111,14 @@ class Broker::Wiring {
   const Config& config_;
   Authentication& authentication_;
   const protocol::Clock& clock_;
+  const TestOptions test_options_;
   std::optional<StorageDesign> required_design_;
   BrokerFacts facts_ = facts_from(settings_);  // constant once it serves
   ByteBudget request_bytes_{settings_.request_bytes_max};
   ByteBudget fetch_bytes_{settings_.fetch_bytes_max};
   OpenedDirectories opened_{posix_volumes(), settings_.storage, config_, clock_};
   EventLoops loops_{resource_plan().loop_count};
+  FaultSet faults_;
   std::unique_ptr<NodeParts> parts_;
   std::unique_ptr<QueueFormatService> queue_formats_;
   std::unique_ptr<ClusterMember> cluster_;  // null on a single broker
@@ -160,6 +168,8 @@ std::string Broker::Wiring::open_directories() {
                                                                .object_store = *object_store},
                                        [this] { shutdown_.storage_failed(); });
   shutdown_.add(*parts_);
+  if (test_options_.stops_with_input) shutdown_.watch_standard_input();
+  if (test_options_.allows_faults && !parts_->metadata.clustered()) parts_->node.faults = &faults_;
   if (std::string problem = parts_->audit.open(); !problem.empty()) return problem;
   return run_step(parts_->directories.open());
 }
@@ -297,6 +307,10 @@ int Broker::Wiring::run() {
     log(LogLevel::kInfo, "broker",
         "[BrokerLifecycleManager id=" + std::to_string(settings_.node_id) + "] Transitioning from RECOVERY to RUNNING");
     report_service_state(ServiceState::kReady);
+    if (!test_options_.on_ready) return;
+    std::vector<AdvertisedAddress> addresses;
+    for (const auto& listener : network_.listeners()) addresses.push_back(facts_.address_for(listener->name()));
+    test_options_.on_ready(addresses);
   });
   request_bytes_.end_waiting();
   fetch_bytes_.end_waiting();
@@ -319,8 +333,8 @@ bool Broker::Wiring::may_have_hung_threads() const {
 constexpr storage::UnpacedReason kLaneThreadReason = "every request waits for the lane, also at startup and shutdown";
 
 Broker::Broker(BrokerSettings settings, const Config& config, Authentication& authentication,
-               const protocol::Clock& clock)
-    : wiring_(std::make_unique<Wiring>(std::move(settings), config, authentication, clock)) {}
+               const protocol::Clock& clock, TestOptions test_options)
+    : wiring_(std::make_unique<Wiring>(std::move(settings), config, authentication, clock, std::move(test_options))) {}
 Broker::~Broker() = default;
 
 std::string Broker::open(const std::optional<StorageDesign>& design) {

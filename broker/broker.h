@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -12,13 +13,23 @@
 namespace braid::broker {
 
 class Authentication;
+struct AdvertisedAddress;
 struct NewTopic;
+
+/// What a broker does only for tests.
+struct TestOptions {
+  bool allows_faults = false;     // unless it is a member of a cluster
+  bool stops_with_input = false;  // the end of standard input is a request to stop
+  /// Called once clients are served, with the address of each listener. It may be empty.
+  std::function<void(const std::vector<AdvertisedAddress>&)> on_ready = {};
+};
 
 /// The broker as a whole: the only place where loops, listeners and connections are wired together.
 class Broker {
  public:
   /// `config`, `authentication` and `clock` outlive it.
-  Broker(BrokerSettings settings, const Config& config, Authentication& authentication, const protocol::Clock& clock);
+  Broker(BrokerSettings settings, const Config& config, Authentication& authentication, const protocol::Clock& clock,
+         TestOptions test_options = {});
   ~Broker();
   Broker(const Broker&) = delete;
   Broker& operator=(const Broker&) = delete;

@@ -1,5 +1,6 @@
 #include "broker/shutdown_sequence.h"
 
+#include "broker/api/fault_set.h"
 #include "broker/cluster_member.h"
 #include "broker/limits.h"
 #include "broker/logging/log.h"
@@ -8,6 +9,7 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/runtime/service_state.h"
 #include "broker/runtime/spawn.h"
+#include "broker/runtime/standard_streams.h"
 #include "broker/tiering/admin/remote_admin.h"
 #include "broker/tiering/read/caching_remote_reader.h"
 #include "broker/tiering/service/tiering.h"
@@ -19,10 +21,27 @@ ShutdownSequence::ShutdownSequence(EventLoops& loops, Network& network, std::chr
       network_(network),
       drain_max_(drain_max),
       drain_timer_(loops.first()),
+      input_timer_(loops.first()),
       signals_(loops.first(), [this](int times) { signalled(times); }) {}
 
 void ShutdownSequence::signalled(int times) {
   if (times > 1) return force("forced shutdown after a second signal; abandoning requests in flight");
+  begin();
+}
+
+// Asio's own wait would make the input non-blocking for every process that shares it, and does not take a file.
+void ShutdownSequence::watch_standard_input() {
+  constexpr std::chrono::milliseconds kInterval{20};
+  input_timer_.expires_after(kInterval);
+  input_timer_.on_expiry([this] {
+    if (!has_standard_input_ended()) return watch_standard_input();
+    log(LogLevel::kInfo, "broker", "shutdown requested: standard input has closed");
+    begin();
+  });
+}
+
+void ShutdownSequence::begin() {
+  if (stopping_) return;
   stopping_ = true;
   report_service_state(ServiceState::kStopping);
   if (cluster_ == nullptr || !cluster_->hands_over()) return drain();
@@ -30,6 +49,7 @@ void ShutdownSequence::signalled(int times) {
 }
 
 void ShutdownSequence::drain() {
+  if (parts_->node.faults != nullptr) parts_->node.faults->clear_all();  // this releases the delayed responses
   parts_->fetch_sessions.end_waiting();
   parts_->groups.end_waiting();
   parts_->share_sessions.end_waiting();

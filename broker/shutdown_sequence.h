@@ -23,7 +23,10 @@ class ShutdownSequence {
   void add(NodeParts& parts) { parts_ = &parts; }
   void add(ClusterMember& cluster) { cluster_ = &cluster; }
 
-  /// Whether a signal has asked for a stop.
+  /// From now on, the end of standard input asks for a stop, like a first signal.
+  void watch_standard_input();
+
+  /// Whether a stop was asked for.
   bool is_stopping() const { return stopping_; }
   /// Logs the reason and stops the loops at once.
   void force(const char* reason);
@@ -34,6 +37,7 @@ class ShutdownSequence {
 
  private:
   void signalled(int times);
+  void begin();
   void drain();
   void leave();
   void stop_loops();
@@ -46,6 +50,7 @@ class ShutdownSequence {
   bool stopping_ = false;
   int exit_code_ = 0;
   Timer drain_timer_;
+  Timer input_timer_;
   StopSignals signals_;
 };
 

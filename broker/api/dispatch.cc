@@ -6,6 +6,8 @@
 
 #include "broker/api/audited_exchange.h"
 #include "broker/api/connection_use.h"
+#include "broker/api/fault_injection.h"
+#include "broker/api/fault_set.h"
 #include "broker/api/node.h"
 #include "broker/api/throttling.h"
 #include "broker/config/resource_plan.h"
@@ -22,6 +24,10 @@ Refusal refuse(std::string reason, std::int16_t key, std::int16_t version) {
   reason += " (key " + std::to_string(key) + ", version " + std::to_string(version) + ")";
   if (const protocol::Api* const api = protocol::find_api(key)) reason += ": " + std::string(api->name);
   return {std::move(reason)};
+}
+
+protocol::Result<Answer> call_api_handler(const ServedApi& served, RequestContext& context) {
+  return served.audit.covers(context) ? AuditedExchange::run(served, context) : served.handler(context);
 }
 
 }  // namespace
@@ -105,8 +111,9 @@ Answer Dispatcher::answer(const ServedApi& served, const Caller& caller, protoco
                          caller.address,
                          caller.slot,
                          caller.frame_memory};
-  protocol::Result<Answer> answered =
-      served.audit.covers(context) ? AuditedExchange::run(served, context) : served.handler(context);
+  protocol::Result<Answer> answered = node_.faults != nullptr && node_.faults->is_armed()
+                                          ? answer_with_faults(served, context, call_api_handler)
+                                          : call_api_handler(served, context);
   arena_.reset();
   if (answered.has_error() && answered.error() == make_error_code(protocol::Errc::too_large))
     return refuse(std::string(kRequestTooLarge), key, version);

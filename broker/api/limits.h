@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 
@@ -21,5 +22,14 @@ inline constexpr std::size_t kDescribedResourcesMax = 250'000;
 /// An event loop describes this many partitions in about a millisecond. A worker encodes larger Metadata
 /// responses, and those of OffsetFetch for one group.
 inline constexpr std::size_t kPartitionsDescribedOnLoopMax = 5000;
+
+/// Injected faults. Every request searches them, and one response describes them all.
+inline constexpr std::size_t kFaultsMax = 1000;
+inline constexpr std::size_t kFaultDefinitionBytesMax = 4096;
+/// A client may retry without a pause, so only a fault's first hits are all logged.
+inline constexpr std::int64_t kFaultHitsLoggedMax = 100;
+inline constexpr std::int64_t kFaultHitsPerLogLine = 1000;
+/// A delayed response checks this often whether it is due, or its fault has been cleared.
+inline constexpr std::chrono::milliseconds kFaultDelayStep{5};
 
 }  // namespace braid::broker

@@ -19,6 +19,7 @@ class Authentication;
 class Authorizer;
 class ClientQuotas;
 class DirectoryPlacement;
+class FaultSet;
 class FetchSessions;
 class GroupCoordinator;
 class Indexer;
@@ -67,6 +68,7 @@ struct Node {
   ByteBudget& request_bytes;            // of requests that came in part, are held back, or wait
   ByteBudget& fetch_bytes;              // of answers to fetches
   RemoteAdmin* remote_admin = nullptr;  // null without tiered storage
+  FaultSet* faults = nullptr;           // null unless this is a single broker with --dev
 };
 
 }  // namespace braid::broker

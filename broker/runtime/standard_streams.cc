@@ -1,6 +1,7 @@
 #include "broker/runtime/standard_streams.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <unistd.h>
 
 #include <array>
@@ -22,6 +23,15 @@ void prepare_standard_streams() {
     // The lowest free number is this one. Without /dev/null there is nothing better than to go on.
     static_cast<void>(::open("/dev/null", stream.flags));
   }
+}
+
+bool has_standard_input_ended() {
+  pollfd input{STDIN_FILENO, POLLIN, 0};
+  if (::poll(&input, 1, 0) <= 0) return false;
+  constexpr std::size_t kPipeBytes = std::size_t{64} << 10;
+  std::array<char, kPipeBytes> discarded;  // NOLINT(cppcoreguidelines-pro-type-member-init): it is never read
+  const ssize_t count = ::read(STDIN_FILENO, discarded.data(), discarded.size());
+  return count == 0 || (count < 0 && errno != EINTR && errno != EAGAIN);
 }
 
 }  // namespace braid::broker

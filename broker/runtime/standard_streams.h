@@ -9,4 +9,7 @@ namespace braid::broker {
 /// would have, and what is logged goes nowhere.
 void prepare_standard_streams();
 
+/// Whether standard input is at its end or cannot be read. It discards pending input, and does not wait.
+bool has_standard_input_ended();
+
 }  // namespace braid::broker

@@ -4,12 +4,13 @@ import json
 import pathlib
 import re
 import shutil
+import signal
 import subprocess
 import tempfile
 import unittest
 
 from harness import compile_jobs
-from harness.broker import PROGRAM, Broker, run, start_in_vain
+from harness.broker import PATIENCE_SECONDS, PROGRAM, Broker, run, start_in_vain
 from harness.records_on_the_wire import create_topic, fetch, produce
 from harness.server_process import clean_environment
 from harness.wire import Client
@@ -119,6 +120,51 @@ class Development(unittest.TestCase):
     def test_dev_enables_the_tests_before_it_builds_one_of_their_targets(self):
         for command in ("bench site", "volume folder", "failures"):
             self.assertRegex(self.cmake_calls_of_dev(command), r"\A--preset release -DBRAID_TESTS=ON\n--build ", command)
+
+
+class Supervised(unittest.TestCase):
+    def setUp(self):
+        self.temporary = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def start(self, *arguments):
+        broker = self.enterContext(subprocess.Popen([PROGRAM, "serve", "--dev", "--supervised", "--log-level=error", *arguments], stdin=subprocess.PIPE,
+                                                    stdout=subprocess.PIPE, env=clean_environment({"TMPDIR": str(self.temporary)})))
+        self.addCleanup(broker.kill)
+        return broker, json.loads(broker.stdout.readline())
+
+    def test_it_prints_one_line_when_ready_and_cleans_up_when_its_input_closes(self):
+        broker, ready = self.start("--topic=t", "--override=num.partitons=2")
+        address = f"127.0.0.1:{ready['port']}"
+        self.assertEqual((ready["bootstrap_servers"], ready["listeners"], ready["pid"]), (address, {"PLAINTEXT": address}, broker.pid))
+        self.assertRegex(*ready["warnings"], "^num.partitons is an unknown")
+        broker.stdin.write(b"input is ignored\n" * 20_000)
+        with Client(ready["port"]) as client:
+            self.assertEqual(produce(client, "t", 0).error, 0)
+        self.assertEqual((broker.communicate(timeout=PATIENCE_SECONDS)[0], broker.returncode, list(self.temporary.iterdir())), (b"", 0, []))
+
+    def test_a_signal_together_with_the_end_of_its_input_is_no_forced_shutdown(self):
+        broker, _ = self.start()
+        broker.send_signal(signal.SIGSTOP)
+        broker.stdin.close()
+        broker.terminate()
+        broker.send_signal(signal.SIGCONT)
+        self.assertEqual(broker.wait(PATIENCE_SECONDS), 0)
+
+    def test_input_that_has_ended_already_stops_it(self):
+        ended = run("serve", "--dev", "--supervised", environment={"TMPDIR": str(self.temporary)})
+        self.assertEqual((ended.returncode, list(self.temporary.iterdir())), (0, []), ended.stderr)
+
+    def test_a_named_directory_is_kept(self):
+        for offset in range(2):
+            broker, ready = self.start("--topic=t", f"--data-dir={self.temporary}/kept")
+            with Client(ready["port"]) as client:
+                self.assertEqual(produce(client, "t", 0).offset, offset)
+            broker.communicate(timeout=PATIENCE_SECONDS)
+
+    def test_its_options_need_dev(self):
+        for option in ("--supervised", "--data-dir=data"):
+            refused = run("serve", option, "--check-config")
+            self.assertEqual((refused.returncode, "--dev" in refused.stderr), (2, True), refused.stderr)
 
 
 if __name__ == "__main__":

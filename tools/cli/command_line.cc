@@ -19,6 +19,7 @@
 #include "tools/cli/compat_command.h"
 #include "tools/cli/completion.h"
 #include "tools/cli/exit_code.h"
+#include "tools/cli/fault_command.h"
 #include "tools/cli/help_text.h"
 #include "tools/cli/kafka_script_command.h"
 #include "tools/cli/output.h"
@@ -85,8 +86,15 @@ TakeText take_design(std::optional<StorageDesign>& design) {
 void add_serve_options(CLI::App& serve, ServeOptions& options, Texts& texts) {
   serve.set_version_flag("--version", version_text(), "print version, commit and format version, and exit");
   add_config_options(serve, options, texts);
-  serve.add_flag("--dev", options.dev,
-                 "for tests: listen on 127.0.0.1, start new groups at once, and delete all data at shutdown");
+  auto* const dev =
+      serve.add_flag("--dev", options.dev,
+                     "for tests: listen on 127.0.0.1, start new groups at once, and delete all data at shutdown");
+  serve
+      .add_flag("--supervised", options.supervised,
+                "pick a free port, print a line of JSON when ready, and stop when standard input closes")
+      ->needs(dev);
+  add_parsed(serve, "--data-dir", "DIR", "keep the data of --dev in this directory", take_string(options.data_dir))
+      ->needs(dev);
   add_parsed(serve, "--layout", kStorageDesignChoices,
              "the storage layout: RocketMQ's, Kafka's, or the default, which combines them",
              take_design(options.design));
@@ -170,6 +178,7 @@ CommandLine parse_command_line(int argument_count, const char* const* arguments)
   add_group_command(app, client);
   add_admin_commands(app, client);
   add_cluster_command(app, client);
+  add_fault_command(app, client);
   add_mirror_command(app, client);
   add_remote_command(app, client);
   HealthOptions health_options;

@@ -21,6 +21,8 @@ struct ServeOptions {
   std::vector<std::string> overrides;        // KEY=VALUE
   std::vector<std::string> defaults = {};    // the same, but below the file
   bool dev = false;                          // for development: forgets everything at its end
+  bool supervised = false;                   // reports that it is ready, and stops when standard input closes
+  std::string data_dir = {};                 // of --dev, which keeps it; empty: a temporary one
   std::optional<std::uint16_t> port = {};    // of a plaintext listener on 127.0.0.1
   std::vector<std::string> topics = {};      // to create at the start; see parse_initial_topics()
   std::optional<StorageDesign> design = {};  // of --layout

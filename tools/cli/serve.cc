@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/system/system_error.hpp>
 #include <cstdio>
 #include <cstdlib>
 #include <exception>
@@ -15,10 +16,12 @@
 #include <utility>
 #include <vector>
 
+#include "broker/api/request.h"
 #include "broker/broker.h"
 #include "broker/config/config.h"
 #include "broker/config/config_file.h"
 #include "broker/config/config_text.h"
+#include "broker/config/endpoint.h"
 #include "broker/config/environment.h"
 #include "broker/config/kafka_cluster.h"
 #include "broker/config/resource_plan.h"
@@ -34,6 +37,7 @@
 #include "broker/runtime/system_clock.h"
 #include "broker/security/sasl/authentication.h"
 #include "broker/tiering/store/object_store.h"
+#include "storage/env/start_thread.h"
 #include "storage/inspect/json_row.h"
 #include "tools/cli/ephemeral_directory.h"
 #include "tools/cli/exit_code.h"
@@ -73,13 +77,17 @@ std::vector<ConfigEntry> option_entries(const std::string& option, const std::ve
 }
 
 /// What --dev means where nothing else is said: before the file, which wins, as everything else does.
-std::vector<ConfigEntry> dev_entries() {
+std::vector<ConfigEntry> dev_entries(bool supervised) {
   constexpr ConfigOrigin kOrigin = ConfigOrigin::kCommandLine;
-  return {{"listeners", "PLAINTEXT://127.0.0.1:9092", kOrigin, "--dev"},
-          {"consumequeue.copy.files.max", "0", kOrigin, "--dev"},
-          {"flush.mode", "async", kOrigin, "--dev"},
-          {"group.initial.rebalance.delay.ms", "0", kOrigin, "--dev"},
-          {"group.streams.initial.rebalance.delay.ms", "0", kOrigin, "--dev"}};
+  std::vector<ConfigEntry> entries = {
+      {"listeners", supervised ? "PLAINTEXT://127.0.0.1:0" : "PLAINTEXT://127.0.0.1:9092", kOrigin, "--dev"},
+      {"consumequeue.copy.files.max", "0", kOrigin, "--dev"},
+      {"flush.mode", "async", kOrigin, "--dev"},
+      {"group.initial.rebalance.delay.ms", "0", kOrigin, "--dev"},
+      {"group.streams.initial.rebalance.delay.ms", "0", kOrigin, "--dev"}};
+  if (supervised)
+    entries.push_back({"http.listener", "", kOrigin, "--dev"});  // parallel tests would compete for its port
+  return entries;
 }
 
 /// --port replaces the listeners of --dev and --default. It refuses to discard those of any other source.
@@ -109,7 +117,7 @@ std::vector<NewTopic> initial_topics(const std::vector<std::string>& texts, Conf
 void take_dev_directory(const std::string& directory, ConfigLayers& layers, ConfigProblems& problems) {
   for (const ConfigEntry& entry : layers.command_line)
     if (entry.key == "log.dir" || entry.key == "log.dirs")
-      problems.add("--dev uses a temporary data directory; remove --override " + entry.key);
+      problems.add("--dev uses a temporary data directory, or that of --data-dir; remove --override " + entry.key);
   layers.command_line.push_back({"log.dirs", directory, ConfigOrigin::kCommandLine, "--dev"});
 }
 
@@ -127,7 +135,7 @@ struct Prepared {
 Prepared prepare(const ServeOptions& options, const std::string& dev_directory) {
   Prepared prepared;
   ConfigLayers layers;
-  if (options.dev) layers.file = dev_entries();
+  if (options.dev) layers.file = dev_entries(options.supervised);
   std::ranges::move(option_entries("--default", options.defaults, prepared.problems), std::back_inserter(layers.file));
   // Below the file, so that a contradicting value stays in force and is reported with its source.
   if (options.design) std::ranges::move(design_entries(*options.design), std::back_inserter(layers.file));
@@ -152,7 +160,11 @@ Prepared prepare(const ServeOptions& options, const std::string& dev_directory) 
       prepared.problems.add(std::move(conflict));
   if (!prepared.problems.empty()) return prepared;
 
-  ResourcePlan resources = plan_resources(prepared.config, read_resource_limits());
+  // Tests may start a broker for each CPU, and their threads count towards one limit.
+  constexpr std::int64_t kDevCpusMax = 2;
+  ResourceLimits limits = read_resource_limits();
+  if (options.dev) limits.cpu_count = std::min(limits.cpu_count, kDevCpusMax);
+  ResourcePlan resources = plan_resources(prepared.config, limits);
   for (const ConfigEntry& lowered : resources.defaults) prepared.config.set(lowered);
   DerivedSettings derived = derive_settings(prepared.config, host_name());
   prepared.settings = std::move(derived.settings);
@@ -172,10 +184,13 @@ void log_problems(const ConfigProblems& problems) {
   log_left_out(LogLevel::kError, problems.left_out());
 }
 
+std::string notice_text(const ConfigNotice& notice) {
+  return notice.key + " " + notice.text + did_you_mean_config_key(notice.key);
+}
+
 void log_notices(const ConfigNotices& notices) {
   for (const ConfigNotice& notice : notices)
-    log(notice.warning ? LogLevel::kWarning : LogLevel::kInfo, "config",
-        notice.key + " " + notice.text + did_you_mean_config_key(notice.key));
+    log(notice.warning ? LogLevel::kWarning : LogLevel::kInfo, "config", notice_text(notice));
   log_left_out(LogLevel::kWarning, notices.left_out());
 }
 
@@ -194,6 +209,7 @@ bool colours_wanted() {
 }
 
 /// Asio and the compression libraries allocate without `new`, so their failures arrive as an uncaught std::bad_alloc.
+/// A thread that a library cannot start arrives as an uncaught system error.
 void install_out_of_memory_handlers() {
   static const std::terminate_handler default_handler = std::get_terminate();
   std::set_new_handler(exit_out_of_memory);
@@ -202,6 +218,11 @@ void install_out_of_memory_handlers() {
       if (const std::exception_ptr uncaught = std::current_exception()) std::rethrow_exception(uncaught);
     } catch (const std::bad_alloc&) {
       exit_out_of_memory();
+    } catch (const std::system_error& failure) {
+      if (failure.code() == std::errc::resource_unavailable_try_again) storage::exit_out_of_threads(failure);
+    } catch (const boost::system::system_error& failure) {
+      if (failure.code() == boost::system::errc::resource_unavailable_try_again)
+        storage::exit_out_of_threads(std::system_error(failure.code()));
     } catch (const std::exception&) {
       default_handler();  // prints the exception and aborts
     }
@@ -209,12 +230,39 @@ void install_out_of_memory_handlers() {
   });
 }
 
-int run_broker(Prepared& prepared, const std::optional<StorageDesign>& design, Authentication& authentication,
+/// The line that --supervised prints. It repeats the warnings about the configuration, so that nobody parses the log.
+std::string ready_line(const std::vector<AdvertisedAddress>& addresses, const Prepared& prepared) {
+  storage::JsonRow row;
+  row.text("bootstrap_servers", host_and_port(addresses.front().host, addresses.front().port));
+  row.number("port", addresses.front().port);
+  row.number("pid", ::getpid());
+  protocol::JsonText listeners = row.member("listeners");
+  listeners.begin_object();
+  for (const AdvertisedAddress& address : addresses) {
+    listeners.key(address.listener);
+    listeners.value(host_and_port(address.host, address.port));
+  }
+  listeners.end_object();
+  protocol::JsonText warnings = row.member("warnings");
+  warnings.begin_array();
+  for (const ConfigNotices* const notices : {&prepared.notices, &prepared.derived_notices})
+    for (const ConfigNotice& notice : *notices)
+      if (notice.warning) warnings.value(notice_text(notice));
+  warnings.end_array();
+  return row.line() + "\n";
+}
+
+int run_broker(Prepared& prepared, const ServeOptions& options, Authentication& authentication,
                const protocol::Clock& clock) {
+  TestOptions test_options{.allows_faults = options.dev, .stops_with_input = options.supervised};
+  if (options.supervised)
+    test_options.on_ready = [&prepared](const std::vector<AdvertisedAddress>& addresses) {
+      static_cast<void>(print(ready_line(addresses, prepared)));  // it reports its own failure
+    };
   std::string problem;
   try {  // the machine may have no descriptor or entropy left, which libraries say by throwing
-    Broker broker(std::move(prepared.settings), prepared.config, authentication, clock);
-    problem = broker.open(design);
+    Broker broker(std::move(prepared.settings), prepared.config, authentication, clock, std::move(test_options));
+    problem = broker.open(options.design);
     for (NewTopic& topic : prepared.topics)
       if (problem.empty()) problem = broker.ensure_topic(std::move(topic));
     if (problem.empty()) {
@@ -230,8 +278,10 @@ int run_broker(Prepared& prepared, const std::optional<StorageDesign>& design, A
   return kExitFailure;
 }
 
-void warn_of_dev_mode(const BrokerSettings& settings) {
-  log(LogLevel::kWarning, "broker", "DEVELOPMENT MODE (--dev): every record is lost when this broker stops",
+void warn_of_dev_mode(const BrokerSettings& settings, bool keeps_data) {
+  log(LogLevel::kWarning, "broker",
+      keeps_data ? "DEVELOPMENT MODE (--dev): the data stays in --data-dir"
+                 : "DEVELOPMENT MODE (--dev): every record is lost when this broker stops",
       {{"log.dirs", settings.storage.log_dirs.front()}});
   if (settings.flush_mode == "async")
     log(LogLevel::kWarning, "broker", "DEVELOPMENT MODE (--dev): writes are acknowledged before they are fsynced");
@@ -280,12 +330,17 @@ int confirm_config(const Prepared& prepared, bool json) {
 
 int prepare_and_act(const ServeOptions& options) {
   std::optional<EphemeralDirectory> dev_directory;
-  if (options.dev) dev_directory.emplace();
+  if (options.dev && options.data_dir.empty()) dev_directory.emplace();
   if (dev_directory && dev_directory->path().empty()) {
     log(LogLevel::kError, "broker", "cannot start: failed to create a temporary directory");
     return kExitFailure;
   }
-  Prepared prepared = prepare(options, dev_directory ? dev_directory->path() : std::string{});
+  if (dev_directory && dev_directory->path().find(',') != std::string::npos) {
+    log(LogLevel::kError, "broker",
+        "cannot start: a comma separates data directories; set TMPDIR to a path without one");
+    return kExitFailure;
+  }
+  Prepared prepared = prepare(options, dev_directory ? dev_directory->path() : options.data_dir);
   if (!prepared.problems.empty()) return reject_config(prepared.problems, options);
   adopt_resource_plan(std::move(prepared.resources));
   if (options.restore_metadata) return restore_metadata(prepared.settings, prepared.config, options.print_json);
@@ -308,10 +363,10 @@ int prepare_and_act(const ServeOptions& options) {
   if (!prepared.problems.empty()) return reject_config(prepared.problems, options);
   if (options.check_config) return confirm_config(prepared, options.print_json);
   if (const ConfigProblems lone = refuse_new_lone_broker(prepared); !lone.empty()) return reject_config(lone, options);
-  if (options.dev) warn_of_dev_mode(prepared.settings);
+  if (options.dev) warn_of_dev_mode(prepared.settings, !dev_directory);
   warn_of_default_directory(prepared.config);
   select_simulated_disk(options.simulated_disk);
-  return run_broker(prepared, options.design, authentication, clock);
+  return run_broker(prepared, options, authentication, clock);
 }
 
 }  // namespace

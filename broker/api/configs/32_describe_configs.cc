@@ -10,6 +10,7 @@
 // - Synonyms, when asked for: all places that give the key a value, strongest first, from the key's own name on. So a
 //   retention.ms that only log.retention.hours sets has none, and the source of a default.
 // - Secrets are null and said to be sensitive. Read-only: what a running broker takes no other value of.
+// - A broker also lists its injected faults; see fault_configs.h.
 // - 3 the type and, when asked for, what the key does; 4 is flexible.
 #include "broker/api/handlers.h"
 
@@ -24,6 +25,7 @@
 #include "broker/api/configs/config_access.h"
 #include "broker/api/configs/config_lines.h"
 #include "broker/api/configs/describe_configs_encoder.h"
+#include "broker/api/configs/fault_configs.h"
 #include "broker/api/configs/logger_configs.h"
 #include "broker/api/limits.h"
 #include "broker/api/node.h"
@@ -45,7 +47,7 @@ using Entry = DescribeConfigsEncoder::Entry;
 class Describer {
  public:
   Describer(const Node& node, DescribeConfigsEncoder& encoder)
-      : node_id_(node.facts.node_id), image_(node.metadata.image()), encoder_(encoder) {}
+      : node_id_(node.facts.node_id), image_(node.metadata.image()), faults_(node.faults), encoder_(encoder) {}
 
   void describe(const Asked& resource, const Permissions& permissions) {
     DescribeConfigsEncoder::ResourceResult result;
@@ -61,7 +63,9 @@ class Describer {
       result.error_message = error->message;
       return encoder_.add(result, {});
     }
-    const std::vector<Entry> overrides = encoder_.encode_entries(override_lines(type, resource.resource_name, *image_));
+    const std::vector<Entry> overrides = encoder_.encode_entries(
+        type == ConfigResource::kBroker && faults_ != nullptr ? fault_lines(*faults_, resource.resource_name)
+                                                              : override_lines(type, resource.resource_name, *image_));
     std::vector<const Entry*> entries = merge(shared_entries(type, resource.resource_name), overrides);
     if (resource.configuration_keys && !resource.configuration_keys->empty()) {
       const RequestSet<std::string_view> keys(resource.configuration_keys->begin(), resource.configuration_keys->end());
@@ -95,6 +99,7 @@ class Describer {
 
   const std::int32_t node_id_;
   const std::shared_ptr<const MetadataImage> image_;
+  const FaultSet* const faults_;
   DescribeConfigsEncoder& encoder_;
   std::map<std::pair<ConfigResource, std::string_view>, std::vector<Entry>> shared_;
 };

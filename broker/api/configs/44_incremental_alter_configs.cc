@@ -10,6 +10,7 @@
 //   allowed, INVALID_REQUEST for a null value, an unknown operation, a key or a resource twice. One with an error
 //   changes nothing.
 // - In force at once, answered when it is durable. validate_only checks everything and changes nothing.
+// - A broker's keys fault.NAME inject faults, and stay in memory; see fault_configs.h.
 // - All other types: INVALID_REQUEST.
 // - 1 is flexible.
 #include "broker/api/handlers.h"

@@ -3,11 +3,25 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/api/configs/fault_configs.h"
 #include "broker/api/configs/logger_configs.h"
 #include "broker/api/configs/tls_reload.h"
 #include "broker/runtime/request_hash.h"
 
 namespace braid::broker {
+namespace {
+
+boost::asio::awaitable<ApiError> alter_resource_configs(Node& node, ConfigWish change, bool validate_only) {
+  if (change.type == ConfigResource::kBroker && !change.name.empty()) {
+    ApiError reloaded = co_await take_tls_reloads(node, change);
+    if (!reloaded.ok()) co_return reloaded;
+  }
+  if (change.type == ConfigResource::kBrokerLogger) co_return alter_loggers(change, validate_only);
+  if (validate_only) co_return node.configs.preview(change);
+  co_return co_await node.configs.alter(std::move(change));
+}
+
+}  // namespace
 
 std::vector<std::optional<ApiError>> wish_objections(const std::vector<ConfigWish>& wishes, std::int32_t node_id) {
   RequestMap<std::pair<ConfigResource, std::string_view>, int> times;
@@ -30,17 +44,11 @@ std::vector<std::optional<ApiError>> wish_objections(const std::vector<ConfigWis
 
 boost::asio::awaitable<void> grant(Node& node, const ConfigWish& wish, bool validate_only, ApiError& outcome) {
   ConfigWish own = wish;
-  if (wish.type == ConfigResource::kBroker && !wish.name.empty()) {
-    outcome = co_await take_tls_reloads(node, own);
-    if (!outcome.ok()) co_return;
-  }
-  if (wish.type == ConfigResource::kBrokerLogger) {
-    outcome = alter_loggers(wish, validate_only);
-  } else if (validate_only) {
-    outcome = node.configs.preview(own);
-  } else {
-    outcome = co_await node.configs.alter(std::move(own));
-  }
+  const std::vector<ConfigChange> faults = take_fault_changes(node.faults, own);
+  outcome = check_fault_changes(node.faults, faults);
+  if (outcome.ok() && (faults.empty() || !own.changes.empty()))
+    outcome = co_await alter_resource_configs(node, std::move(own), validate_only);
+  if (outcome.ok() && !validate_only) apply_fault_changes(node.faults, faults);
 }
 
 }  // namespace braid::broker
