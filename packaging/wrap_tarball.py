@@ -1,10 +1,12 @@
 """Wraps the program of Braid's tarball, and the code in test_broker, as a wheel or as an npm package. Both are named braid-kafka.
 
 usage: wrap_tarball.py wheel FOLDER TARBALL
+       wrap_tarball.py fallback-wheel FOLDER TARBALL
        wrap_tarball.py npm FOLDER TARBALL...
 
 It writes the package and its checksum into FOLDER, and prints the package's path. npm has one file for each version of a package, so the
-package that is published gets the tarballs of all architectures.
+package that is published gets the tarballs of all architectures. The fallback wheel has no program. Installers pick it on the other
+platforms, so that a project that depends on braid-kafka can be installed there.
 """
 
 import base64
@@ -12,6 +14,7 @@ import csv
 import dataclasses
 import hashlib
 import json
+import os
 import pathlib
 import re
 import shutil
@@ -27,7 +30,7 @@ SOURCES = pathlib.Path(__file__).resolve().parent / "test_broker"
 MANIFEST = json.loads((SOURCES / "node/package.json").read_text(encoding="utf-8"))
 # The program, what it loads and runs, and the licences.
 WRAPPED = ("bin", LIBRARIES, "share/braid/braid_compat", f"{MANUAL}/LICENSE", f"{MANUAL}/copyright*", f"{MANUAL}/third-party")
-NPM_CPUS = {"x86_64": "x64", "aarch64": "arm64"}
+MACHINES = ("x86_64", "aarch64")
 GLIBCXX_OF_OLDEST = (3, 4, 29)  # the last version of libstdc++'s symbols that manylinux_2_34 allows
 LOADED_AT_RUN_TIME = {"libgssapi_krb5.so.2": "$ORIGIN", "ossl-modules/legacy.so": "$ORIGIN/.."}  # with the way to the other libraries
 COMPRESSION_LEVEL = 6
@@ -43,9 +46,9 @@ class Tarball:
     @staticmethod
     def named(name: str) -> "Tarball":
         path = pathlib.Path(name)
-        found = re.fullmatch(rf"braid-([\d.]+)-linux-({'|'.join(NPM_CPUS)})\.tar\.gz", path.name)
+        found = re.fullmatch(rf"braid-([\d.]+)-linux-({'|'.join(MACHINES)})\.tar\.gz", path.name)
         if not found or not path.is_file():
-            sys.exit(f"{name} is not a file named braid-VERSION-linux-MACHINE.tar.gz, where MACHINE is {' or '.join(NPM_CPUS)}")
+            sys.exit(f"{name} is not a file named braid-VERSION-linux-MACHINE.tar.gz, where MACHINE is {' or '.join(MACHINES)}")
         return Tarball(path, found[1], found[2])
 
     def unpack(self, prefix: pathlib.Path) -> None:
@@ -56,8 +59,7 @@ class Tarball:
 
 def copy_sources(language_folder: str, package: pathlib.Path) -> None:
     shutil.copytree(SOURCES / language_folder, package, ignore=shutil.ignore_patterns("__pycache__"))
-    for name in ("guardian", "test.properties"):
-        shutil.copy(SOURCES / name, package)
+    shutil.copy(SOURCES / "guardian", package)
 
 
 def files_below(folder: pathlib.Path) -> list[pathlib.Path]:
@@ -101,12 +103,14 @@ def write_wheel_metadata(folder: pathlib.Path, version: str, tag: str) -> None:
         csv.writer(record, lineterminator="\n").writerows([*rows, (f"{folder.name}/RECORD", "", "")])
 
 
-def make_wheel(staging: pathlib.Path, folder: pathlib.Path, tarball: Tarball) -> pathlib.Path:
+def make_wheel(staging: pathlib.Path, folder: pathlib.Path, tarball: Tarball, has_program: bool) -> pathlib.Path:
     package, release = staging / "braid_kafka", f"braid_kafka-{tarball.version}"
     copy_sources("python/braid_kafka", package)
-    tarball.unpack(package)
-    major, minor = conform_to_manylinux(package)
-    tag = f"py3-none-manylinux_{major}_{minor}_{tarball.machine}"
+    tag = "py3-none-any"
+    if has_program:
+        tarball.unpack(package)
+        major, minor = conform_to_manylinux(package)
+        tag = f"py3-none-manylinux_{major}_{minor}_{tarball.machine}"
     write_wheel_metadata(staging / f"{release}.dist-info", tarball.version, tag)
     wheel = folder / f"{release}-{tag}.whl"
     with zipfile.ZipFile(wheel, "w", zipfile.ZIP_DEFLATED, compresslevel=COMPRESSION_LEVEL, strict_timestamps=False) as archive:
@@ -129,7 +133,10 @@ def make_npm_package(staging: pathlib.Path, folder: pathlib.Path, tarballs: list
     shutil.copy(SOURCES / "README.md", package)
     for tarball in tarballs:
         tarball.unpack(package / tarball.machine)
-    manifest = {**MANIFEST, "version": version, "cpu": sorted({NPM_CPUS[tarball.machine] for tarball in tarballs})}
+    manifest = {**MANIFEST, "version": version}
+    # npm's trusted publishing requires the repository whose workflow publishes the package.
+    if (server := os.environ.get("GITHUB_SERVER_URL")) and (repository := os.environ.get("GITHUB_REPOSITORY")):
+        manifest["repository"] = {"type": "git", "url": f"git+{server}/{repository}.git"}
     (package / "package.json").write_text(json.dumps(manifest, indent=2) + "\n", encoding="utf-8")
     packed = folder / f"{MANIFEST['name']}-{version}.tgz"
     with tarfile.open(packed, "w:gz", compresslevel=COMPRESSION_LEVEL) as archive:
@@ -141,8 +148,8 @@ def make_npm_package(staging: pathlib.Path, folder: pathlib.Path, tarballs: list
 def main(arguments: list[str]) -> None:
     with tempfile.TemporaryDirectory(prefix="braid-") as staging:
         match arguments:
-            case ["wheel", folder, name] if pathlib.Path(folder).is_dir():
-                package = make_wheel(pathlib.Path(staging), pathlib.Path(folder), Tarball.named(name))
+            case ["wheel" | "fallback-wheel" as kind, folder, name] if pathlib.Path(folder).is_dir():
+                package = make_wheel(pathlib.Path(staging), pathlib.Path(folder), Tarball.named(name), has_program=kind == "wheel")
             case ["npm", folder, *names] if names and pathlib.Path(folder).is_dir():
                 package = make_npm_package(pathlib.Path(staging), pathlib.Path(folder), [Tarball.named(name) for name in names])
             case _:

@@ -32,6 +32,19 @@ if os.fork() == 0:
     print(port, flush=True)
 sys.stdin.read()
 """
+PYTHON_FORK = """
+import braid_kafka, os
+with braid_kafka.Broker(timeout=600) as broker:
+    if os.fork() == 0:
+        for method in (broker.kill, broker.stop, broker.restart, broker.start):
+            try:
+                method()
+            except braid_kafka.BrokerError as error:
+                print(method.__name__ if "forked" in str(error) else error, flush=True)
+    else:
+        os.wait()
+        print(broker.fault("Fetch", disconnect=True).hits())
+"""
 NODE_RUN = "new (require('braid-kafka').Broker)({ timeoutMs: 600000 }).start().then(console.log); process.stdin.resume()"
 
 
@@ -105,12 +118,40 @@ class Python(WithTemporaryFolder):
         with self.assertWarnsRegex(UserWarning, "num.partitons is an unknown configuration key"), self.broker(settings={"num.partitons": 2}):
             pass
 
-    def test_its_defaults_are_those_of_dev_mode(self):
-        def printed(*arguments):
-            return dict(line.split("\t")[:2] for line in run("serve", "--print-config", "--port=1", *arguments).stdout.splitlines())
+    def test_the_level_and_the_format_of_the_log_do_not_matter(self):
+        self.enterContext(mock.patch.dict(os.environ, BRAID_LOG_LEVEL="error", BRAID_LOG_FORMAT="json"))
+        with self.assertWarnsRegex(UserWarning, "num.partitons"), self.broker(settings={"num.partitons": 2}) as broker:
+            self.assertEqual(broker.log(), "")
 
-        dev, own = printed("--dev"), printed(str(MODULES / "braid_kafka/test.properties"))
-        self.assertEqual({key for key in dev if dev[key] != own[key]}, {"log.dirs", "http.listener"})
+    def test_it_takes_a_fixed_port_and_a_directory_of_its_own(self):
+        kept = self.enterContext(tempfile.TemporaryDirectory(dir=MODULES))
+        with socket.socket() as holder:
+            holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            holder.bind(("127.0.0.1", 0))
+            port = holder.getsockname()[1]
+            for key, topics in (("log.dirs", "a"), ("log.dir", ())):
+                with self.broker(topics, {key: kept}, port=port) as broker:
+                    self.assertEqual((broker.port, self.topics(broker)), (port, {"a": 1}))
+                    self.assertRaisesRegex(braid_kafka.BrokerError, f"port {port}.*in use", self.broker(port=port).start)
+
+    def test_a_fault_strikes_until_it_is_cleared(self):
+        with self.broker("a") as broker, Client(broker.port) as client:
+            with broker.fault("Produce", topic="a", error="NOT_ENOUGH_REPLICAS") as fault:
+                self.assertEqual((produce(client, "a", 0).error, fault.hits()), (19, 1))
+            self.assertEqual((produce(client, "a", 0).error, fault.hits()), (0, 1))
+            self.assertRaisesRegex(braid_kafka.BrokerError, "only OffsetCommit", broker.fault, "Fetch", group="-g", disconnect=True)
+            with broker.fault("Produce", client_id="", delay=0.01) as fault:
+                self.assertEqual((produce(client, "a", 0).error, fault.hits()), (0, 1))
+                broker.kill()
+
+    def test_a_forked_process_cannot_start_or_end_the_broker(self):
+        ended = subprocess.run([sys.executable, "-B", "-c", PYTHON_FORK], env=self.environment, capture_output=True, text=True, timeout=PATIENCE_SECONDS,
+                               check=False)
+        self.assertEqual(ended.stdout.split(), ["kill", "stop", "restart", "start", "0"], ended.stderr)
+
+    def test_start_names_an_unsupported_platform(self):
+        with mock.patch("sys.platform", "darwin"):
+            self.assertRaisesRegex(braid_kafka.BrokerError, "no broker for darwin.*needs Linux", self.broker().start)
 
     def test_an_outage_keeps_the_port_and_the_data(self):
         with self.broker(["a", "deleted"]) as broker:
@@ -152,7 +193,7 @@ class Python(WithTemporaryFolder):
 
     def test_stop_reports_a_crash(self):
         with self.broker() as broker:
-            os.kill(*processes_that_name(f"log.dir={self.folder}"), signal.SIGKILL)
+            os.kill(*processes_that_name(f"--data-dir={self.folder}"), signal.SIGKILL)
             self.assertRaisesRegex(braid_kafka.BrokerError, "(?s)signal 9.*RUNNING", broker.stop)
 
     def test_the_next_run_cleans_up_after_a_killed_guardian_and_spares_the_others(self):
@@ -160,8 +201,9 @@ class Python(WithTemporaryFolder):
             tests.stdout.readline()
             os.kill(*processes_that_name(f"guardian\0{self.folder}"), signal.SIGKILL)
             tests.kill()
+            eventually(lambda: not processes_that_name(self.folder), "the broker to notice the end of its input")
         with self.broker("spared") as spared:
-            eventually(lambda: len(self.leftovers()) == 3, "the earlier broker and its directory to go")
+            eventually(lambda: len(self.leftovers()) == 3, "the earlier directory to go")
             with self.broker():
                 pass
             self.assertEqual((len(self.leftovers()), self.topics(spared)), (3, {"spared": 1}))

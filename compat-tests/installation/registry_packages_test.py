@@ -1,6 +1,6 @@
 """The wheel and the npm package, installed as a user would, with the commands and examples of docs/guides/testing.md.
 
-usage: registry_packages_test.py Wheel|Npm|CleanRoot
+usage: registry_packages_test.py Wheel|Npm|Managers|CleanRoot
 
 They are made from BRAID_TARBALL, or else from the build of BRAID_PROGRAM. CleanRoot measures time, so it needs an idle machine.
 """
@@ -16,10 +16,11 @@ import sys
 import tempfile
 import time
 import unittest
+from unittest import mock
 
 import debian_root
 from harness import fetched
-from harness.broker import PATIENCE_SECONDS, PROGRAM, SANITIZED
+from harness.broker import PATIENCE_SECONDS, PROGRAM, SANITIZED, eventually
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 GUIDE = (ROOT / "docs/guides/testing.md").read_text()
@@ -27,9 +28,40 @@ SECONDS_MAX = 15
 PYTHON_CLIENT, NODE_CLIENT = ["pytest==9.2.0", "confluent-kafka==2.16.1"], ["kafkajs@2.2.4"]
 PYTHON_TOOLS = ["auditwheel==6.8.2", "pytest-xdist==3.9.0", "mypy==2.5.0"]
 NODE_TOOLS = ["jest@30.5.2", "vitest@4.1.12", "typescript@5.9.3"]
+MANAGERS = ["@yarnpkg/cli-dist@4.19.0", "yarn-classic@npm:yarn@1.22.22", "pnpm@10.34.11", "bun@1.5.0", "deno@2.9.6"]
 QUIET_NPM = {"npm_config_audit": "false", "npm_config_fund": "false", "npm_config_update_notifier": "false"}
 ROOT_PACKAGES = ("python3-venv", "npm")
 FAILING_TEST = "def test_it(braid_broker):\n    assert not braid_broker.port\n"
+MERGED_MARKERS = """
+import json, subprocess, pytest
+pytestmark = pytest.mark.braid(["far", "both:2"], {"num.partitions": 4, "log.retention.ms": 1000})
+
+def braid(broker, *words):
+    return subprocess.check_output(["braid", *words, "-b", broker.bootstrap_servers], text=True)
+
+@pytest.mark.braid(settings={"log.retention.ms": 2000})
+class Base:
+    pass
+
+@pytest.mark.braid(settings={"log.retention.ms": 3000})
+class TestDerived(Base):
+    @pytest.mark.braid(topics={"both": 3, "near": 1})
+    @pytest.mark.parametrize("near", [1, pytest.param(5, marks=pytest.mark.braid("near:5"))])
+    def test_it(self, braid_broker, near):
+        topics = json.loads(braid(braid_broker, "topic", "list", "-o", "json"))
+        assert {each["topic"]: each["partition_count"] for each in topics} == {"far": 4, "both": 3, "near": near}
+        assert braid(braid_broker, "config", "get", "log.retention.ms").strip() == "3000"
+"""
+# It ends without closing its second broker, which must not keep the runtime alive.
+RUNTIME_SCRIPT = """import { Broker, withBroker } from "braid-kafka";
+await withBroker({ topics: ["a"], timeoutMs: 600000 }, async (broker) => {
+  await broker.kill();
+  await broker.start();
+  await broker.restart();
+  console.log("hits", await (await broker.fault("Produce", { disconnect: true })).hits());
+});
+await new Broker({ timeoutMs: 600000 }).start();
+"""
 FAKE_TIMERS = """
 test("fake timers do not stop the broker", async () => {
   FRAMEWORK.useFakeTimers();
@@ -117,8 +149,20 @@ class Wheel(unittest.TestCase):
         self.assertIn("in 1 of the 1 scenarios", self.run_here("braid", "compat", "--only", "members cooperate", "--only", "every codec*"))
 
     def test_the_examples_of_the_guide_pass_in_parallel(self):
-        (self.folder / "test_guide.py").write_text("\n\n".join(blocks("Python", "python") + blocks("Outages", "python")))
-        self.assertIn(" 2 passed in ", self.run_here("pytest", "-n", "2", "--strict-markers", "-W", "error", "test_guide.py"))
+        (self.folder / "test_guide.py").write_text("\n\n".join(block for part in ("Python", "Outages", "Faults", "SASL") for block in blocks(part, "python")))
+        self.assertIn(" 5 passed in ", self.run_here("pytest", "-n", "2", "--strict-markers", "-W", "error", "test_guide.py"))
+
+    def test_markers_merge_and_the_closest_wins(self):
+        (self.folder / "test_markers.py").write_text(MERGED_MARKERS)
+        self.assertIn(" 2 passed in ", self.run_here("pytest", "test_markers.py"))
+
+    def test_other_platforms_get_the_fallback_wheel_which_says_what_is_missing(self):
+        wrap("fallback-wheel", self.folder, TARBALL)
+        for name in ("macosx_14_0_arm64", "musllinux_1_2_x86_64", "win_amd64", self.wheel.stem.rpartition("-")[2]):
+            self.run_here("pip", "install", "--no-index", "--find-links=.", "--only-binary=:all:", f"--platform={name}", f"--target={name}", "braid-kafka")
+            self.assertEqual((self.folder / name / "braid_kafka/bin/braid").exists(), name.startswith("manylinux"))
+        for words in (("-c", "import braid_kafka; braid_kafka.Broker().start()"), ("-m", "braid_kafka")):
+            self.assertRegex(output(sys.executable, *words, status=1, cwd=self.folder / "win_amd64"), "has no broker for .* glibc 2.34")
 
     def test_the_report_of_a_failed_test_has_the_log(self):
         (self.folder / "test_failing.py").write_text(FAILING_TEST)
@@ -151,6 +195,17 @@ class Npm(unittest.TestCase):
         self.assertRegex(self.run_here("braid", "--version"), f"^braid {manifest['version']} ")
         self.run_here("sha256sum", "--check", f"{self.package}.sha256")
 
+    def test_it_installs_on_every_platform_and_says_what_is_missing(self):
+        work = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-")))
+        (work / "package.json").write_text("{}")
+        options = {"cwd": work, "env": {**os.environ, **QUIET_NPM}}
+        output("npm", "install", "--offline", "--save-dev", self.package, **options)
+        self.assertEqual({"os", "cpu", "libc"} & set(json.loads((work / "package-lock.json").read_text())["packages"]["node_modules/braid-kafka"]), set())
+        output("npm", "ci", "--offline", "--os=darwin", "--cpu=arm64", **options)
+        output("patchelf", "--set-interpreter", "/no/glibc", work / "node_modules/braid-kafka" / platform.machine() / "bin/braid")
+        for words in (("-e", "new (require('braid-kafka').Broker)().start()"), ("node_modules/.bin/braid", "--version")):
+            self.assertIn("without glibc, such as Alpine", output("node", *words, status=1, **options))
+
     def test_the_example_passes_under_node_test(self):
         (self.folder / "node.test.mjs").write_text(*blocks("Node.js", "js"))
         self.assertRegex(self.run_here("node", "--test", "node.test.mjs"), r"pass 1\n")
@@ -180,10 +235,71 @@ class Npm(unittest.TestCase):
         for name in ("bin/braid", "lib/braid/a", "share/braid/braid_compat/a", *licences):
             output("install", "-D", "/dev/null", work / top / name)
         output("tar", "-czf", f"{top}.tar.gz", top, cwd=work)
-        output("tar", "-xf", wrap("npm", work, work / f"{top}.tar.gz", TARBALL), cwd=work)
-        self.assertEqual(json.loads((work / "package/package.json").read_text())["cpu"], ["arm64", "x64"])
+        with mock.patch.dict(os.environ, GITHUB_SERVER_URL="https://git.example", GITHUB_REPOSITORY="owner/name"):
+            published = wrap("npm", work, work / f"{top}.tar.gz", TARBALL)
+        output("tar", "-xf", published, cwd=work)
+        self.assertEqual(json.loads((work / "package/package.json").read_text())["repository"]["url"], "git+https://git.example/owner/name.git")
         self.assertTrue((work / "package" / other / "bin/braid").exists())
         self.assertRegex(output(work / "package/braid", "--version"), "^braid ")
+
+
+class Managers(unittest.TestCase):
+    """Other package managers and runtimes install the packed file, and run the command and the class. None of them may use the network."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="braid-")))
+        cls.package, cls.tools = wrap("npm", cls.folder, TARBALL), cls.folder / "tools/node_modules"
+        cls.tools.parent.mkdir()
+        (cls.tools.parent / "package.json").write_text("{}")
+        fetch("npm", "install", "--ignore-scripts", *MANAGERS, cwd=cls.tools.parent)
+
+    def setUp(self):
+        self.project = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-")))
+        (self.project / "package.json").write_text('{"name": "shop", "private": true, "type": "module"}')
+        (self.project / "run.mjs").write_text(RUNTIME_SCRIPT)
+        (self.project / "tmp").mkdir()
+        self.environment = {"PATH": os.environ["PATH"], "HOME": str(self.folder), "TMPDIR": str(self.project / "tmp"), **QUIET_NPM, "DO_NOT_TRACK": "1",
+                            "YARN_ENABLE_TELEMETRY": "0", "YARN_ENABLE_NETWORK": "0", "DENO_NO_UPDATE_CHECK": "1"}
+
+    def run_here(self, *command, status=0):
+        return output(*command, status=status, cwd=self.project, env=self.environment)
+
+    def native(self, pattern):
+        return min(self.tools.glob(pattern), key=lambda path: len(str(path)))  # the variants for musl and for old CPUs have longer names
+
+    def expect_working(self, braid, runtime):
+        self.assertRegex(self.run_here(*braid, "--version"), r"(?m)^braid \d")
+        self.run_here(*braid, "serve", "--no-such-option", status=2)
+        self.assertIn("standard input has closed", self.run_here(*braid, "serve", "--dev", "--supervised"))
+        self.assertIn("hits 0", re.sub(r"\x1b\[\d+m", "", self.run_here(*runtime, "run.mjs")))
+        eventually(lambda: not list(self.project.glob("tmp/braid-*")), "the brokers' directories to go")
+
+    def test_yarn(self):
+        yarn = ("node", self.tools / "@yarnpkg/cli-dist/bin/yarn.js")
+        self.run_here(*yarn, "add", "--dev", f"braid-kafka@file:{self.package}")
+        self.expect_working((*yarn, "braid"), (*yarn, "node"))
+
+    def test_yarn_classic(self):
+        yarn = ("node", self.tools / "yarn-classic/bin/yarn.js", "--offline")
+        self.environment["YARN_DISABLE_SELF_UPDATE_CHECK"] = "1"
+        self.run_here(*yarn, "add", "--dev", f"file:{self.package}")
+        self.expect_working((*yarn, "run", "braid"), ("node",))
+
+    def test_pnpm(self):
+        pnpm = ("node", self.tools / "pnpm/bin/pnpm.cjs")
+        self.run_here(*pnpm, "add", "--offline", "--save-dev", self.package)
+        self.expect_working((*pnpm, "exec", "braid"), ("node",))
+
+    def test_bun(self):
+        bun = self.native("@oven/*/bin/bun")
+        self.run_here(bun, "add", "--dev", self.package)
+        self.expect_working((bun, "run", "braid"), (bun, "--no-install"))
+
+    def test_deno(self):
+        deno = (self.native("@deno/*glibc/deno"), "run", "--allow-all", "--cached-only", "--node-modules-dir=manual")
+        self.run_here("npm", "install", "--offline", self.package)
+        self.expect_working((*deno, "npm:braid-kafka/braid"), deno)
 
 
 class CleanRoot(unittest.TestCase):

@@ -68,6 +68,39 @@ test("a missing temporary directory is named", async (context) => {
   await assert.rejects(new Broker().start(), /cannot create.*\/no\/such\/folder/);
 });
 
+test("the level of the log does not matter", async (context) => {
+  process.env.BRAID_LOG_LEVEL = "error";
+  context.after(() => delete process.env.BRAID_LOG_LEVEL);
+  assert.equal(await withBroker({ timeoutMs }, (broker) => broker.log()), "");
+});
+
+test("a fixed port is used, or named if it is taken", () =>
+  withBroker({ timeoutMs }, async (first) => {
+    const { port } = first;
+    await assert.rejects(new Broker({ port, timeoutMs }).start(), new RegExp(`port ${port}.*EADDRINUSE`));
+    await first.kill();
+    assert.equal(await withBroker({ port, timeoutMs }, (second) => second.port), port);
+  }));
+
+test("a fault strikes until it is cleared", () =>
+  withBroker({ topics: ["a"], timeoutMs }, async (broker) => {
+    const fault = await broker.fault("Produce", { topic: "a", error: "POLICY_VIOLATION" });
+    assert.throws(() => braid(broker, "topic produce a", "lost\n"), /POLICY_VIOLATION/);
+    assert.equal(await fault.hits(), 1);
+    await fault.clear();
+    braid(broker, "topic produce a", "kept\n");
+    assert.deepEqual([braid(broker, "topic consume a"), await fault.hits()], ["kept\n", 1]);
+    await assert.rejects(broker.fault("Fetch", { group: "g", disconnect: true }), /only OffsetCommit/);
+    await assert.rejects(broker.fault("Fetch", { lose_response: true }), /unknown option lose_response/);
+  }));
+
+test("start names an unsupported platform", async (context) => {
+  const { platform } = process;
+  Object.defineProperty(process, "platform", { value: "darwin" });
+  context.after(() => Object.defineProperty(process, "platform", { value: platform }));
+  await assert.rejects(new Broker().start(), /no broker for darwin.*needs Linux/);
+});
+
 test("mistaken options are refused", () => {
   assert.throws(() => new Broker({ topic: "a" }), /unknown option topic/);
   for (const options of [{ topics: new Set(["a"]) }, { topics: new Map([["a", 2]]) }, { topics: [{ topic: "a" }] }, { settings: new Map([["a", 1]]) }])

@@ -4,42 +4,28 @@
 const { spawn } = require("node:child_process");
 const { once } = require("node:events");
 const fs = require("node:fs");
-const os = require("node:os");
-const path = require("node:path");
-// A test's fake timers replace the global functions, but not this reference.
-const { setTimeout: sleep } = require("node:timers/promises");
 const { BrokerError } = require("./error.js");
+const { injectFault } = require("./fault.js");
+const { environment, explainSpawnError, findProgram } = require("./program.js");
 const { HOST, reserve } = require("./reservation.js");
+const { firstLine, unref, waitFor, within } = require("./waiting.js");
 
 /** @import { ChildProcess } from "node:child_process" */
 /** @import * as Api from "./index" */
 /** @import { Reservation } from "./reservation.js" */
 
-const PROGRAM = path.join(__dirname, os.machine(), "bin/braid");
-const READY = "Transitioning from RECOVERY to RUNNING";
-// They are meant for the application under test or for a real broker, and would configure this one.
-const FOREIGN_VARIABLES = /^(KAFKA_|CLUSTER_ID|NOTIFY_SOCKET)/;
-const SETTING_WARNING = / warning config: ((\S+) .*)/g;
-const POLL_MS = 5;
+// The limit of the waits other than for a start or a stop, unless the broker's timeout is longer.
+const WAIT_MS_MIN = 30_000;
+const PORT_MAX = 65_535;
+
+// Deno sets a child's signalCode when the signal is sent, so only the event tells that it has ended.
+const ended = new WeakSet();
 
 /** @param {ChildProcess} child */
-const hasEnded = (child) => child.exitCode !== null || child.signalCode !== null;
+const hasEnded = (child) => ended.has(child);
 
 /** @param {ChildProcess} child */
 const describeEnd = (child) => (child.signalCode ? `signal ${child.signalCode}` : `exit code ${child.exitCode}`);
-
-/**
- * Resolves to whether the condition came true in time. It counts its pauses, because a test may have frozen the clock.
- * @param {() => boolean} condition
- * @param {number} timeoutMs
- */
-async function waitFor(condition, timeoutMs) {
-  for (let waitedMs = 0; !condition(); waitedMs += POLL_MS) {
-    if (waitedMs >= timeoutMs) return false;
-    await sleep(POLL_MS);
-  }
-  return true;
-}
 
 /**
  * Object.entries() would silently find nothing in a Map or a Set.
@@ -63,16 +49,18 @@ function topicArguments(topics) {
  * @param {string} key
  * @param {unknown} value
  */
-function overrideArgument(key, value) {
+function settingText(key, value) {
   if (!["string", "number", "boolean"].includes(typeof value)) throw new TypeError(`the setting ${key} must be a string, a number or a boolean`);
-  return `--override=${key}=${value}`;
+  return `${value}`;
 }
 
 /** @implements {Api.Broker} */
 class Broker {
   #topics;
-  #overrides;
+  #settings;
   #timeoutMs;
+  #waitMs;
+  #port;
   /** @type {Reservation | undefined} */
   #reservation;
   /** @type {ChildProcess | undefined} */
@@ -81,11 +69,15 @@ class Broker {
   #lastCall = Promise.resolve();
 
   /** @param {Api.BrokerOptions} [options] */
-  constructor({ topics = [], settings = {}, timeoutMs = 30_000, ...unknown } = {}) {
-    for (const name of Object.keys(unknown)) throw new TypeError(`unknown option ${name}; a Broker takes { topics, settings, timeoutMs }`);
+  constructor({ topics = [], settings = {}, timeoutMs = 30_000, port = 0, ...unknown } = {}) {
+    for (const name of Object.keys(unknown)) throw new TypeError(`unknown option ${name}; a Broker takes { topics, settings, timeoutMs, port }`);
+    if (!Number.isInteger(port) || port < 0 || port > PORT_MAX) throw new TypeError(`port must be a whole number from 0 to ${PORT_MAX}`);
+    if (!(timeoutMs >= 0)) throw new TypeError("timeoutMs must be a number of milliseconds");
     this.#topics = topicArguments(topics);
-    this.#overrides = new Map(entriesOf("settings", settings).map(([key, value]) => [key, overrideArgument(key, value)]));
+    this.#settings = new Map(entriesOf("settings", settings).map(([key, value]) => [key, settingText(key, value)]));
     this.#timeoutMs = timeoutMs;
+    this.#waitMs = Math.max(timeoutMs, WAIT_MS_MIN);
+    this.#port = port;
   }
 
   get port() {
@@ -117,6 +109,12 @@ class Broker {
     return this.#enqueue(() => this.#stop().then(() => this.#start()));
   }
 
+  /** @type {Api.Broker["fault"]} */
+  fault(api, options) {
+    const isDown = () => !this.#process || hasEnded(this.#process);
+    return this.#enqueue(() => injectFault({ address: this.bootstrapServers, waitMs: this.#waitMs, isDown }, api, options));
+  }
+
   close() {
     return this.#enqueue(() => this.#close());
   }
@@ -138,15 +136,17 @@ class Broker {
 
   async #start() {
     if (!this.#reservation) {
-      this.#reservation = await reserve();
+      findProgram();
+      this.#reservation = await reserve(this.#port, this.#waitMs);
       try {
-        await this.#launch(this.#reservation, this.#topics);
+        for (const warning of await this.#launch(this.#reservation, this.#topics))
+          if (this.#settings.has(warning.split(" ")[0])) process.emitWarning(`Braid: ${warning}`);
       } catch (error) {
         await this.#close();
         throw error;
       }
-      for (const [, warning, key] of this.log().matchAll(SETTING_WARNING)) if (this.#overrides.has(key)) process.emitWarning(`Braid: ${warning}`);
     } else if (!this.#process || hasEnded(this.#process)) {
+      await this.#kill();
       await this.#launch(this.#reservation, []);
     }
     return this.bootstrapServers;
@@ -155,7 +155,7 @@ class Broker {
   async #stop() {
     const child = this.#process;
     if (!child) return;
-    child.kill("SIGTERM");
+    child.stdin?.destroy();
     const hasStopped = await waitFor(() => hasEnded(child), this.#timeoutMs);
     await this.#kill();
     if (!hasStopped) throw new BrokerError(`the broker did not stop within ${this.#timeoutMs} ms`, this.log());
@@ -165,43 +165,49 @@ class Broker {
   async #kill() {
     const child = this.#process;
     this.#process = undefined;
-    if (!child || hasEnded(child)) return;
-    child.ref();
+    if (!child) return;
     child.kill("SIGKILL");
-    await once(child, "exit");
+    child.stdin?.destroy();
+    child.stdout?.destroy();
+    if (!(await waitFor(() => hasEnded(child), this.#waitMs))) throw new BrokerError(`the killed broker did not end within ${this.#waitMs} ms`);
   }
 
   async #close() {
-    await this.#kill();
     const reservation = this.#reservation;
     this.#reservation = undefined;
-    await reservation?.release();
+    await this.#kill().finally(() => reservation?.release());
   }
 
   /**
+   * Resolves to the warnings about the configuration.
    * @param {Reservation} reservation
    * @param {string[]} topics
+   * @returns {Promise<string[]>}
    */
   async #launch({ port, directory, log }, topics) {
-    const words = ["serve", path.join(__dirname, "test.properties"), `--port=${port}`, `--default=log.dir=${directory}/data`];
-    const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !FOREIGN_VARIABLES.test(name)));
+    const { "log.dirs": directories, "log.dir": data = `${directory}/data`, ...settings } = Object.fromEntries(this.#settings);
+    const overrides = Object.entries(settings).map(([key, value]) => `--override=${key}=${value}`);
+    const words = ["serve", "--dev", "--supervised", `--port=${port}`, `--data-dir=${directories || data}`, ...overrides, ...topics];
     const output = fs.openSync(log, "a");
-    const earlierBytes = fs.fstatSync(output).size;
+    /** @type {ChildProcess} */
     let child;
+    let line;
     try {
       // Ctrl-C in a debugger must not reach the broker, so it too gets a session of its own.
-      child = spawn(PROGRAM, [...words, ...this.#overrides.values(), ...topics], { env, stdio: ["ignore", output, output], detached: true });
-      await once(child, "spawn");
+      child = spawn(findProgram(), words, { env: environment(), stdio: ["pipe", "pipe", output], detached: true });
+      child.on("exit", () => ended.add(child));
+      line = firstLine(child.stdout);
+      await within(once(child, "spawn"), this.#waitMs, "it was not spawned");
     } catch (error) {
-      throw new BrokerError(`cannot run the broker: ${error}`);
+      throw explainSpawnError(error);
     } finally {
       fs.closeSync(output);
     }
-    child.unref();
     this.#process = child;
-    const isReady = () => fs.readFileSync(log).includes(READY, earlierBytes);
-    const isInTime = await waitFor(() => isReady() || hasEnded(child), this.#timeoutMs);
-    if (isInTime && !hasEnded(child)) return;
+    const isInTime = await waitFor(() => line.text !== undefined || hasEnded(child), this.#timeoutMs);
+    child.stdout?.destroy();
+    unref(child, child.stdin);
+    if (line.text !== undefined) return JSON.parse(line.text).warnings;
     await this.#kill();
     const problem = isInTime ? `did not start, and ended with ${describeEnd(child)}` : `was not ready within ${this.#timeoutMs} ms`;
     throw new BrokerError(`the broker ${problem}`, this.log());

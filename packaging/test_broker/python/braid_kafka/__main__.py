@@ -4,10 +4,14 @@ import os
 import signal
 import sys
 
-from braid_kafka.broker import PROGRAM
+from braid_kafka.program import PROGRAM, BrokerError, require_program
 
 
 def main() -> None:
+    try:
+        require_program()
+    except BrokerError as error:
+        sys.exit(f"braid: {error}")
     for number in (signal.SIGPIPE, signal.SIGXFSZ):
         signal.signal(number, signal.SIG_DFL)  # Python ignores them, which the program would inherit
     os.execv(PROGRAM, [str(PROGRAM), *sys.argv[1:]])
