@@ -194,7 +194,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        registry: [pypi, npm, chart]
+        registry: [pypi, chart]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
@@ -214,15 +214,6 @@ jobs:
         run: |
           if [ -z "$TWINE_PASSWORD" ]; then echo "::notice::The wheels are not published, because PYPI_TOKEN is not set."; exit 0; fi
           pipx run twine upload --non-interactive --skip-existing ./*.whl
-      - name: Publish the npm package
-        if: matrix.registry == 'npm'
-        env:
-          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
-        run: |
-          if [ -z "$NPM_TOKEN" ]; then echo "::notice::The npm package is not published, because NPM_TOKEN is not set."; exit 0; fi
-          registry=$(npm config get registry)
-          echo "${registry#*:}:_authToken=\${NPM_TOKEN}" >npmrc
-          npm publish --userconfig npmrc "./braid-kafka-$VERSION.tgz"
       - name: Publish the chart
         if: matrix.registry == 'chart'
         env:
@@ -233,3 +224,26 @@ jobs:
           if [ -z "$CHART_PATH" ]; then echo "::notice::The chart is not published, because CHART_PATH is not set."; exit 0; fi
           helm registry login --username "$REGISTRY_USER" --password-stdin "$REGISTRY" <<<"$REGISTRY_TOKEN"
           helm push "braid-$VERSION.tgz" "oci://$REGISTRY/$CHART_PATH"
+
+  # npm trusts this workflow by its file name, and needs no token. Only this job may prove the workflow's identity.
+  npm:
+    needs: [check, publish]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      id-token: write
+    env:
+      VERSION: ${{ needs.check.outputs.version }}
+    steps:
+      - uses: actions/download-artifact@v7
+        with:
+          name: packages-portable
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24  # trusted publishing needs npm 11.5.1
+      - name: Publish the npm package
+        env:
+          NPM_PUBLISH: ${{ vars.NPM_PUBLISH }}
+        run: |
+          if [ -z "$NPM_PUBLISH" ]; then echo "::notice::The npm package is not published, because NPM_PUBLISH is not set."; exit 0; fi
+          npm publish "./braid-kafka-$VERSION.tgz"

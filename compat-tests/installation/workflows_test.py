@@ -78,17 +78,22 @@ class Workflows(unittest.TestCase):
         for name in ("braid_kafka-1-py3-none-manylinux_2_34_aarch64.whl", "braid_compat-1-py3-none-any.whl"):
             (self.work / name).touch()
         for name in ("pipx", "npm", "helm"):
-            (self.work / name).write_text(f'#!/bin/sh\nif [ "$1" = config ]; then echo https://npm.example/; else echo {name} "$@"; fi\n')
+            (self.work / name).write_text(f'#!/bin/sh\necho {name} "$@"\n')
             (self.work / name).chmod(0o755)
         common = {**SETTINGS, "PATH": f"{self.work}:{os.defpath}", "VERSION": "1", "REGISTRY_USER": "user", "REGISTRY_TOKEN": "token"}
         for step, variable, command in (("Publish the wheels", "TWINE_PASSWORD", r"twine upload .* \./braid_compat-1-\S+ \./braid_kafka-1-"),
-                                        ("Publish the npm package", "NPM_TOKEN", r"npm publish .* \./braid-kafka-1\.tgz"),
+                                        ("Publish the npm package", "NPM_PUBLISH", r"npm publish \./braid-kafka-1\.tgz"),
                                         ("Publish the chart", "CHART_PATH", r"helm push braid-1\.tgz oci://registry\.example/given")):
             for value, expected in (("", r"\A::notice::.*is not set\.\n\Z"), ("given", command)):
                 ended = run_step(step, self.work, **common, **{variable: value})
                 self.assertEqual(ended.returncode, 0, ended.stdout)
                 self.assertRegex(ended.stdout, expected)
-        self.assertEqual((self.work / "npmrc").read_text(), "//npm.example/:_authToken=${NPM_TOKEN}\n")
+
+    def test_only_the_npm_job_gets_an_identity_token_and_it_needs_no_secret(self):
+        others, npm = (ROOT / ".github/workflows/release.yml").read_text().split("\n  npm:\n")
+        self.assertIn("\n      id-token: write\n", npm)
+        self.assertNotIn("id-token", others)
+        self.assertNotIn("secrets.", npm)
 
     def test_a_damaged_package_is_not_published(self):
         names = ["braid-1-linux-aarch64.tar.gz", "braid_1_amd64.deb"]
