@@ -11,6 +11,7 @@
 
 #include "broker/audit/limits.h"
 #include "broker/logging/audit_output.h"
+#include "protocol/base/control_characters.h"
 #include "protocol/base/utf8.h"
 
 namespace braid::broker {
@@ -103,31 +104,6 @@ std::string render_json(std::string_view message, const json::object& fields) {
   return render_fields(LogFormat::kJson, kComponent, message, {}) + "," + members.substr(1, members.size() - 2);
 }
 
-/// DEL, the C1 controls, and the characters that end a line or change the direction of text.
-bool is_hidden_control(std::uint32_t code) {
-  return (code >= 0x7F && code <= 0x9F) || (code >= 0x2028 && code <= 0x202E) || (code >= 0x2066 && code <= 0x2069);
-}
-
-/// JSON allows these characters in a string, but terminals and line readers act on them.
-std::string escape_hidden_controls(std::string_view text) {
-  std::string shown;
-  shown.reserve(text.size());
-  while (!text.empty()) {
-    const bool is_ascii = static_cast<std::uint8_t>(text[0]) < 0x80;
-    const std::string_view character =
-        text.substr(0, is_ascii ? 1 : std::max<std::size_t>(protocol::utf8_sequence_bytes(text), 1));
-    std::uint32_t code = static_cast<std::uint8_t>(character[0]) & (0xFFU >> character.size());
-    for (const char c : character.substr(1)) code = code << 6U | (static_cast<std::uint8_t>(c) & 0x3FU);
-    if (is_hidden_control(code)) {
-      shown += fmt::format("\\u{:04x}", code);
-    } else {
-      shown += character;
-    }
-    text.remove_prefix(character.size());
-  }
-  return shown;
-}
-
 }  // namespace audit_line
 }  // namespace
 
@@ -167,7 +143,7 @@ std::string render_audit_line(LogFormat format, protocol::WallTime time, std::st
                               const boost::json::object& fields) {
   const std::string rendered = format == LogFormat::kJson ? audit_line::render_json(message, fields)
                                                           : audit_line::render_flat(format, message, fields);
-  return format_log_line(format, time, audit_line::escape_hidden_controls(rendered));
+  return format_log_line(format, time, protocol::printable_json(rendered));
 }
 
 }  // namespace braid::broker

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "broker/config/secret_keys.h"
+#include "protocol/base/control_characters.h"
 #include "protocol/base/printable.h"
 #include "protocol/base/utf8.h"
 
@@ -104,7 +105,7 @@ std::string config_as_json(const Config& config) {
     one["type"] = shown.type;
     all[json_text(name)] = std::move(one);
   }
-  return boost::json::serialize(all) + "\n";
+  return protocol::printable_json(boost::json::serialize(all)) + "\n";
 }
 
 }  // namespace braid::broker

@@ -4,19 +4,11 @@
 #include <charconv>
 #include <cmath>
 
+#include "protocol/base/control_characters.h"
 #include "protocol/base/hex.h"
 #include "protocol/base/utf8.h"
 
 namespace braid::protocol {
-namespace {
-
-void append_control(unsigned char control, std::string& out) {
-  const auto byte = static_cast<std::byte>(control);
-  out += "\\u00";
-  append_hex({&byte, 1}, out);
-}
-
-}  // namespace
 
 void JsonText::separate() {
   if (needs_comma_) out_ += ',';
@@ -67,8 +59,8 @@ void JsonText::value(std::string_view text) {
     } else if (first == '"' || first == '\\') {
       out_ += '\\';
       out_ += first;
-    } else if (static_cast<unsigned char>(first) < 0x20) {
-      append_control(static_cast<unsigned char>(first), out_);
+    } else if (control_character_bytes(text) > 0) {
+      append_json_escape(text.substr(0, length), out_);
     } else {
       out_ += text.substr(0, length);
     }

@@ -1,7 +1,9 @@
 #include "protocol/base/printable.h"
 
+#include <algorithm>
 #include <cstdint>
 
+#include "protocol/base/control_characters.h"
 #include "protocol/base/hex.h"
 #include "protocol/base/utf8.h"
 
@@ -11,15 +13,15 @@ std::string printable(std::string_view text) {
   const bool utf8 = is_utf8(text);
   std::string shown;
   shown.reserve(text.size());
-  for (const char c : text) {
-    const auto code = static_cast<std::uint8_t>(c);
-    if (code < 0x20 || code == 0x7F || (code >= 0x80 && !utf8)) {
-      const auto byte = static_cast<std::byte>(code);
+  while (!text.empty()) {
+    const bool is_binary = !utf8 && static_cast<std::uint8_t>(text.front()) >= 0x80;
+    const std::size_t escaped = is_binary ? 1 : control_character_bytes(text);
+    for (const std::byte byte : as_bytes(text.substr(0, escaped))) {
       shown += "\\x";
       append_hex({&byte, 1}, shown);
-    } else {
-      shown += c;
     }
+    if (escaped == 0) shown += text.front();
+    text.remove_prefix(std::max<std::size_t>(escaped, 1));
   }
   return shown;
 }

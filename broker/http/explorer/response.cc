@@ -1,25 +1,19 @@
 #include "broker/http/explorer/response.h"
 
-#include <algorithm>
 #include <boost/json/serialize.hpp>
 #include <string>
 #include <utility>
 
 #include "broker/http/explorer/limits.h"
 #include "broker/partition/partition_errc.h"
-#include "protocol/base/utf8.h"
+#include "protocol/base/control_characters.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
 
 HttpReply json_response(const json::object& body, HttpStatus status) {
   HttpReply response{.status = static_cast<unsigned>(status), .content_type = "application/json"};
-  const std::string serialized = json::serialize(body);
-  for (std::string_view rest = serialized; !rest.empty();) {
-    const std::size_t length = protocol::utf8_sequence_bytes(rest);
-    response.body += length == 0 ? "\uFFFD" : rest.substr(0, length);
-    rest.remove_prefix(std::max<std::size_t>(length, 1));
-  }
+  response.body = protocol::printable_json(json::serialize(body));
   response.body += '\n';
   return response;
 }

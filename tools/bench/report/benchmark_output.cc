@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "protocol/base/control_characters.h"
 #include "tools/bench/report/site_output.h"
 #include "tools/bench/report/verdict.h"
 
@@ -74,7 +75,7 @@ std::string benchmark_json(const BenchOptions& options, const WorkloadResult& re
   for (const Transfer& reread : result.rereads) rereads.push_back(transfer_json(reread));
   if (!rereads.empty()) document["consumed_again"] = std::move(rereads);
   if (result.end_to_end) document["end_to_end_ms"] = latencies_json(*result.end_to_end);
-  return boost::json::serialize(document) + "\n";
+  return protocol::printable_json(boost::json::serialize(document)) + "\n";
 }
 
 std::string benchmark_text(const BenchOptions& options, const SiteResult& result) {
@@ -87,7 +88,7 @@ std::string benchmark_json(const BenchOptions& options, const SiteResult& result
   document["partitions"] = options.topic.partitions;
   document["replication_factor"] = options.topic.replication_factor;
   document["verified"] = options.workload.consume.verify;
-  return boost::json::serialize(document) + "\n";
+  return protocol::printable_json(boost::json::serialize(document)) + "\n";
 }
 
 boost::json::object latencies_json(const Latencies& latencies) {

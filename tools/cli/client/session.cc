@@ -9,8 +9,8 @@
 
 #include "broker/client/connection_settings.h"
 #include "broker/client/limits.h"
+#include "protocol/base/control_characters.h"
 #include "protocol/base/printable.h"
-#include "protocol/base/utf8.h"
 #include "tools/cli/client/cluster_identity.h"
 #include "tools/cli/exit_code.h"
 
@@ -62,7 +62,7 @@ Outcome<> ClientSession::report(std::string_view text, const boost::json::value&
     return {};
   }
   // Group and client ids are any bytes that some client sent.
-  return write_output(protocol::to_valid_utf8(boost::json::serialize(json), SIZE_MAX) + "\n");
+  return write_output(protocol::printable_json(boost::json::serialize(json)) + "\n");
 }
 
 void ClientSession::note(std::string_view message) const { print_note(options, message); }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/config/value.h"
+#include "protocol/base/control_characters.h"
 #include "protocol/base/printable.h"
 
 namespace braid::broker {
@@ -21,7 +22,7 @@ std::string cell_text(const boost::json::value& value) {
   } else if (const auto* const number = value.if_double()) {
     text = fmt::format("{}", *number);
   } else if (!value.is_null()) {
-    text = boost::json::serialize(value);
+    text = protocol::printable_json(boost::json::serialize(value));
   }
   return text.empty() ? "-" : text;
 }
