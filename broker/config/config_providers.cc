@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "broker/config/config_file.h"
+#include "broker/config/credential_quoting.h"
 #include "broker/config/excerpt.h"
 #include "broker/config/java_regex.h"
 #include "broker/config/text_encoding.h"
@@ -104,7 +105,7 @@ bool looks_like_placeholder(std::string_view inner) {
          (std::isalpha(static_cast<unsigned char>(inner[name])) != 0 || inner[name] == '_' || inner[name] == '$');
 }
 
-/// Provided text is not searched for further placeholders.
+/// Provided text is not searched for further placeholders, and cannot end the quotes around its placeholder.
 TextFile expand_placeholders(const ConfigEntry& entry, const ProvidersByName& providers, const Config& config) {
   const ConfigKey* const key = find_setting(entry.key).key;
   TextFile expanded;
@@ -135,7 +136,7 @@ TextFile expand_placeholders(const ConfigEntry& entry, const ProvidersByName& pr
     }
     TextFile provided = provider->second->provide(lookup);
     if (!provided.problem.empty()) return provided;
-    expanded.text.append(rest.substr(0, begin)).append(provided.text);
+    append_to_setting(entry.key, provided.text, expanded.text.append(rest.substr(0, begin)));
     rest.remove_prefix(end + 1);
   }
   expanded.text.append(rest);

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/config/config_file.h"
+#include "broker/config/credential_quoting.h"
 #include "broker/config/file_url.h"
 #include "broker/config/listeners.h"
 #include "broker/config/value.h"
@@ -55,20 +56,6 @@ std::vector<std::string> split_accounts(std::string_view text) {
     if (!item.empty()) items.emplace_back(item);
   }
   return items;
-}
-
-std::string quoted_for_jaas(std::string_view text) {
-  std::string quoted = "\"";
-  for (const char c : text) {
-    if (c == '"' || c == '\\') quoted += '\\';
-    quoted += c;
-  }
-  return quoted + '"';
-}
-
-/// A value in sasl.scram.bootstrap.users, which has quotes but no escapes.
-std::string bootstrap_quoted(const std::string& text) {
-  return text.find('"') == std::string::npos ? '"' + text + '"' : text;
 }
 
 class ImageSecurity {
@@ -311,8 +298,11 @@ class ImageSecurity {
       Passwords accounts = config_.text("sasl.mechanism.inter.broker.protocol") == mechanism ? brokers : Passwords{};
       accounts.insert(clients.begin(), clients.end());
       for (const auto& [user, password] : accounts) {
-        items.append(items.empty() ? "" : ",").append(mechanism).append("=[name=").append(bootstrap_quoted(user));
-        items.append(",password=").append(bootstrap_quoted(password)).append("]");
+        items.append(items.empty() ? "" : ",")
+            .append(mechanism)
+            .append("=[name=")
+            .append(quoted_for_bootstrap_users(user));
+        items.append(",password=").append(quoted_for_bootstrap_users(password)).append("]");
       }
     }
     if (!items.empty()) derive_key(config_, "sasl.scram.bootstrap.users", items, origin);

@@ -112,9 +112,9 @@ class Passwords(Installed):
 
     def test_a_changed_secret_stops_no_writes_and_can_be_stored(self):
         self.install_with_sasl("--set external.type=NodePort")
-        self.cluster.write_secret("braid-admin", {"username": "root", "password": "second"})
+        self.cluster.write_secret("braid-admin", {"username": "root", "password": 'se"c\\ond'})
         self.cluster.run(GUIDE["change-a-password"])
-        self.assertFalse(self.can_log_in("root", "second"))
+        self.assertFalse(self.can_log_in("root", 'se"c\\ond'))
         self.cluster.on_change = lambda: None
         self.cluster.run(GUIDE["change-a-password-3"])
         self.assertIn("shop", self.cluster.run("kubectl exec braid-0 -- braid user list"))

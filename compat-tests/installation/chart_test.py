@@ -263,7 +263,7 @@ class Values(unittest.TestCase):
         three, four = (find(render(nested({**EVERYTHING, "replicas": count})), "StatefulSet/braid spec template") for count in (3, 4))
         self.assertEqual(three, four)
 
-    def configuration_of_broker_2(self, values, host_address="192.0.2.1"):
+    def configuration_of_broker_2(self, values, host_address="192.0.2.1", option="--print-config"):
         """What the image's entry script and the broker make of the pod's variables."""
         fields = {"metadata.name": "braid-2", "metadata.namespace": "shop", "metadata.labels['apps.kubernetes.io/pod-index']": "2",
                   "status.hostIP": host_address}
@@ -271,12 +271,12 @@ class Values(unittest.TestCase):
         with tempfile.TemporaryDirectory() as secrets:
             pathlib.Path(secrets, "admin").mkdir()
             for key in ("username", "password"):
-                pathlib.Path(secrets, "admin", key).write_text(f"the-{key}\n")
+                pathlib.Path(secrets, "admin", key).write_text(f'the "{key}",]\\\n')
             for variable in find(render(nested(values)), f"{BROKER} env"):
                 text = variable["value"] if "value" in variable else fields[variable["valueFrom"]["fieldRef"]["fieldPath"]]
                 text = re.sub(r"\$\$|\$\((\w+)\)", lambda found: environment[found[1]] if found[1] else "$", text)
                 environment[variable["name"]] = text.replace("/etc/braid/secrets", secrets)
-            ended = subprocess.run([ROOT / "packaging/docker-run", "--print-config"], env=environment, capture_output=True, text=True, check=False)
+            ended = subprocess.run([ROOT / "packaging/docker-run", option], env=environment, capture_output=True, text=True, check=False)
         self.assertEqual(ended.returncode, 0, ended.stderr)
         return ended.stdout
 
@@ -287,6 +287,9 @@ class Values(unittest.TestCase):
         printed = self.configuration_of_broker_2({"config": config, "sasl.secretName": "admin"})
         for key, value in config.items():
             self.assertIn(f"{key}\t{'false' if value is False else value}\t", printed)
+
+    def test_the_secret_may_contain_quotes_and_backslashes(self):
+        self.configuration_of_broker_2({"sasl.secretName": "admin", "sasl.recovery": True}, option="--check-config")
 
     def test_the_brokers_stay_super_users_when_others_are_added(self):
         variables = find(render(nested({"sasl.secretName": "admin", "config": {"super.users": "User:eve"}})), f"{BROKER} env KAFKA_SUPER_USERS value")

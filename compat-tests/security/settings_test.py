@@ -115,6 +115,17 @@ class Settings(unittest.TestCase):
                     self.assertEqual(client.log_in("PLAIN", user, password).error, 0, user)
             self.assertNotIn("unknown configuration key", broker.log())
 
+    def test_a_provided_password_is_text_inside_any_quotes(self):
+        password = """ hush "a" ""\\n\\ 'b',iterations=1];\n// ${c}" """
+        double, single = '"${env:SECRET}"', "'${env:SECRET}'"
+        settings = {"sasl.jaas.config": f"{PLAIN_MODULE} /* it's */ user_a={double} user_b={single} ${{env:MORE}};",
+                    USERS: f'SCRAM-SHA-256=[name=x"y,password={double}],SCRAM-SHA-512=[name="a", password = {double}]'}
+        with SecureBroker(PROVIDERS | settings, environment={"SECRET": password, "MORE": 'user_c="hush"'}) as broker:
+            for mechanism, user, secret in (("PLAIN", "a", password), ("PLAIN", "b", password), ("PLAIN", "c", "hush"), ("SCRAM-SHA-256", 'x"y', password),
+                                            ("SCRAM-SHA-512", "a", password)):
+                with LoginClient(broker.ports["SASL_PLAINTEXT"]) as client:
+                    self.assertEqual(client.log_in(mechanism, user, secret).error, 0, user)
+
     def test_print_config_hides_secrets(self):
         keys = ("ssl.keystore.key", "ssl.truststore.password", "cluster.etcd.ssl.key.password", "sasl.oauthbearer.client.credentials.client.secret", JAAS)
         for form in ("text", "json"):

@@ -12,7 +12,7 @@
 namespace braid::broker {
 namespace {
 
-using UserAttributes = std::map<std::string_view, std::string_view>;
+using UserAttributes = std::map<std::string_view, std::string>;
 
 bool take_symbol(std::string_view& text, char symbol) {
   text = trimmed(text);
@@ -27,6 +27,16 @@ std::string_view take_before(std::string_view& text, std::string_view delimiters
   return taken;
 }
 
+/// Removes the rest of a quoted value, in which two quotes stand for one. None if it is not closed.
+std::optional<std::string> take_quoted_value(std::string_view& text) {
+  std::string value(take_before(text, "\""));
+  while (text.starts_with("\"\"")) {
+    text.remove_prefix(2);
+    value.append("\"").append(take_before(text, "\""));
+  }
+  return take_symbol(text, '"') ? std::optional(value) : std::nullopt;
+}
+
 /// Removes `=[key=value,key="value"]`.
 std::optional<UserAttributes> take_user_attributes(std::string_view& text) {
   constexpr std::array<std::string_view, 5> kKnown{"name", "password", "iterations", "salt", "saltedpassword"};
@@ -35,9 +45,10 @@ std::optional<UserAttributes> take_user_attributes(std::string_view& text) {
   do {
     const std::string_view key = trimmed(take_before(text, "="));
     if (std::ranges::count(kKnown, key) == 0 || !take_symbol(text, '=')) return std::nullopt;
-    const bool quoted = take_symbol(text, '"');
-    attributes[key] = quoted ? take_before(text, "\"") : trimmed(take_before(text, ",]"));
-    if (quoted && !take_symbol(text, '"')) return std::nullopt;
+    const std::optional<std::string> value =
+        take_symbol(text, '"') ? take_quoted_value(text) : std::string(trimmed(take_before(text, ",]")));
+    if (!value) return std::nullopt;
+    attributes[key] = *value;
   } while (take_symbol(text, ','));
   if (!take_symbol(text, ']')) return std::nullopt;
   return attributes;
@@ -74,7 +85,7 @@ Outcome<std::vector<BootstrapUser>> parse_bootstrap_users(std::string_view text)
     if (!mechanism || !attributes || (*attributes)["name"].empty())
       return Failure{"each item must be SCRAM-SHA-256=[name=NAME,password=PASSWORD], or SCRAM-SHA-512=[...]"};
     TRY(ScramCredential credential, credential_from(*mechanism, *attributes));
-    users.push_back({std::string((*attributes)["name"]), *mechanism, std::move(credential)});
+    users.push_back({(*attributes)["name"], *mechanism, std::move(credential)});
     take_symbol(text, ',');
   }
   return users;

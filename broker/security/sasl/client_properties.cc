@@ -11,6 +11,7 @@
 
 #include "broker/config/config_file.h"
 #include "broker/config/config_providers.h"
+#include "broker/config/credential_quoting.h"
 #include "broker/config/text_encoding.h"
 #include "broker/config/value.h"
 
@@ -92,12 +93,6 @@ std::optional<Config> parse_librdkafka_file(const std::string& path, std::string
   return config;
 }
 
-std::string jaas_quoted(std::string_view text) {
-  std::string quoted = "\"";
-  for (const char c : text) quoted.append(c == '"' || c == '\\' ? "\\" : "").push_back(c);
-  return quoted + '"';
-}
-
 Outcome<ConfigEntry> jaas_entry_of_login(const Config& given) {
   const ConfigEntry* const user = given.find("sasl.username");
   const ConfigEntry* const password = given.find("sasl.password");
@@ -108,7 +103,7 @@ Outcome<ConfigEntry> jaas_entry_of_login(const Config& given) {
   return ConfigEntry{
       "sasl.jaas.config",
       fmt::format("org.apache.kafka.common.security.plain.PlainLoginModule required username={} password={};",
-                  jaas_quoted(user->value), jaas_quoted(password->value)),
+                  quoted_for_jaas(user->value), quoted_for_jaas(password->value)),
       ConfigOrigin::kFile, user->where + ", from librdkafka's sasl.username"};
 }
 
@@ -118,8 +113,8 @@ ConfigEntry jaas_entry_of_kerberos(const Config& given, const ConfigEntry& sourc
   const ConfigEntry* const principal = given.find("sasl.kerberos.principal");
   std::string options = "useTicketCache=true";
   if (keytab != nullptr && !keytab->value.empty())
-    options = fmt::format("useKeyTab=true keyTab={} principal={}", jaas_quoted(keytab->value),
-                          jaas_quoted(principal != nullptr ? principal->value : "kafkaclient"));
+    options = fmt::format("useKeyTab=true keyTab={} principal={}", quoted_for_jaas(keytab->value),
+                          quoted_for_jaas(principal != nullptr ? principal->value : "kafkaclient"));
   return {"sasl.jaas.config", fmt::format("com.sun.security.auth.module.Krb5LoginModule required {};", options),
           ConfigOrigin::kFile, fmt::format("{}, from librdkafka's {}", source.where, source.key)};
 }

@@ -33,7 +33,7 @@ sasl.enabled.mechanisms: SCRAM-SHA-512{{ if $.Values.sasl.recovery }},PLAIN{{ en
 {{- range list (include "braid.protocol" $) (and $.Values.external.type "EXTERNAL") | compact }}
 listener.name.{{ lower . }}.plain.sasl.jaas.config: >-
   org.apache.kafka.common.security.plain.PlainLoginModule required
-  user_${dir:/etc/braid/secrets/{{ $.Values.sasl.secretName }}:username}="${dir:/etc/braid/secrets/{{ $.Values.sasl.secretName }}:password}";
+  "user_${dir:/etc/braid/secrets/{{ $.Values.sasl.secretName }}:username}"="${dir:/etc/braid/secrets/{{ $.Values.sasl.secretName }}:password}";
 {{- end }}
 {{- end }}
 sasl.mechanism.inter.broker.protocol: SCRAM-SHA-512
