@@ -35,8 +35,8 @@ bool is_ipv6_text(std::string_view host) {
 int begin_connecting(const SocketAddress& target, Descriptor& socket) {
   socket = Descriptor(::socket(target.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   const int yes = 1;
-  if (socket.number() < 0 || ::setsockopt(socket.number(), IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes) != 0)
-    return errno;
+  if (socket.number() < 0) return errno;
+  static_cast<void>(::setsockopt(socket.number(), IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes));  // only for speed
   const bool began = ::connect(socket.number(), reinterpret_cast<const sockaddr*>(&target.storage), target.size) == 0;
   return began || errno == EINPROGRESS ? 0 : errno;
 }

@@ -12,8 +12,10 @@
 #include <utility>
 
 #include "protocol/base/check.h"
+#include "storage/env/mapping_limits.h"
 #include "storage/env/posix_paced_reads.h"
 #include "storage/env/read_progress.h"
+#include "storage/env/unsupported_call.h"
 #include "storage/env/write_back_error.h"
 #include "storage/limits.h"
 
@@ -26,6 +28,15 @@ constexpr std::size_t kPreadBytesMax = std::size_t{8} << 20;
 Result<std::size_t> count(ssize_t result) {
   if (result < 0) return file_error(errno);
   return static_cast<std::size_t>(result);
+}
+
+/// Callers fall back on EOPNOTSUPP, so that stands for every way of saying that fallocate is missing.
+Result<void> change_allocation(int descriptor, int mode, FileRange range) {
+  const auto at = static_cast<off_t>(range.at);
+  const auto bytes = static_cast<off_t>(range.bytes);
+  if (at < 0 || bytes <= 0) return file_error(EINVAL);
+  if (uninterrupted([&] { return ::fallocate(descriptor, mode, at, bytes); }) == 0) return protocol::ok();
+  return file_error(is_unsupported_call(errno) ? EOPNOTSUPP : errno);
 }
 
 }  // namespace
@@ -84,7 +95,7 @@ Result<void> PosixFile::write_back(FileRange range) {
       0)
     return protocol::ok();
   // Some sandboxes lack the call. The next fsync then writes the pages.
-  if (errno == ENOSYS || errno == EPERM || errno == EINVAL) return protocol::ok();
+  if (is_unsupported_call(errno) || errno == EPERM) return protocol::ok();
   return write_back_error(file_error(errno));
 }
 
@@ -98,15 +109,11 @@ Result<void> PosixFile::truncate(std::uint64_t size_bytes) {
 }
 
 Result<void> PosixFile::allocate(std::uint64_t at, std::uint64_t bytes) {
-  return outcome(uninterrupted(
-      [&] { return ::fallocate(descriptor_.number(), 0, static_cast<off_t>(at), static_cast<off_t>(bytes)); }));
+  return change_allocation(descriptor_.number(), 0, {at, bytes});
 }
 
 Result<void> PosixFile::punch_hole(FileRange range) {
-  return outcome(uninterrupted([&] {
-    return ::fallocate(descriptor_.number(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, static_cast<off_t>(range.at),
-                       static_cast<off_t>(range.bytes));
-  }));
+  return change_allocation(descriptor_.number(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, range);
 }
 
 Result<std::uint64_t> PosixFile::allocated_bytes() {
@@ -136,7 +143,10 @@ void PosixFile::prefetch(std::span<const FileRange> ranges) {
 void PosixFile::read_ahead(std::uint64_t at, std::uint64_t bytes) {
   if (bytes == 0) return;
   const bool paced = is_paced();
-  if (!paced && are_cached(descriptor_.number(), {at, at + bytes / 3, at + bytes / 2, at + bytes - 1})) return;
+  // Sampling a scattered range would split its one disk read into several.
+  if (!paced && bytes > kPrefetchBytesMax &&
+      are_cached(descriptor_.number(), {at, at + bytes / 3, at + bytes / 2, at + bytes - 1}))
+    return;
   is_fetched_.store(true);
   fetcher_->fetch(descriptor_.number(), scheduler().get(), at, bytes, paced ? this : nullptr);
 }

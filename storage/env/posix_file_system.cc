@@ -21,6 +21,7 @@
 #include "storage/env/aligned_buffer.h"
 #include "storage/env/file_path.h"
 #include "storage/env/posix_file.h"
+#include "storage/env/unsupported_call.h"
 
 namespace braid::storage {
 namespace {
@@ -136,8 +137,8 @@ Result<std::unique_ptr<File>> PosixFileSystem::open(std::string_view path, OpenO
   Result<Descriptor> descriptor = open_file(path, options.direct ? flags | O_DIRECT : flags);
   bool direct = options.direct && descriptor.has_value() && takes_our_alignment(descriptor->number());
   if (options.direct && !direct) {
-    // EINVAL is how a file system refuses direct I/O, by then it may have made the file. Other errors come again.
-    const bool made = descriptor.has_value() || descriptor.error() == file_error(EINVAL);
+    // A file system that refuses direct I/O may have created the file by then. Other errors come again.
+    const bool made = descriptor.has_value() || is_unsupported_call(descriptor.error().value());
     descriptor = open_file(path, made ? flags & ~O_EXCL : flags);
   }
   if (descriptor.has_error()) return descriptor.error();

@@ -15,6 +15,7 @@
 #include <future>
 #include <set>
 
+#include "storage/env/unsupported_call.h"
 #include "tools/bench/host/units.h"
 
 namespace braid::bench {
@@ -137,7 +138,9 @@ std::vector<FileUsage> list_files(const std::string& directory) {
 
 Outcome<> sync_file_system(const std::string& directory) {
   const Descriptor folder(::open(directory.c_str(), O_RDONLY | O_CLOEXEC));
-  if (folder.number() < 0 || ::syncfs(folder.number()) != 0) return system_failure("cannot sync " + directory);
+  if (folder.number() >= 0 && ::syncfs(folder.number()) == 0) return {};
+  if (folder.number() < 0 || !storage::is_unsupported_call(errno)) return system_failure("cannot sync " + directory);
+  ::sync();
   return {};
 }
 
@@ -148,6 +151,7 @@ Outcome<> evict_from_page_cache(const std::string& directory) {
     if (usage.allocated_bytes == 0) continue;
     const Descriptor file(::open((root + usage.path).c_str(), O_RDONLY | O_CLOEXEC));
     const int error = file.number() < 0 ? errno : ::posix_fadvise(file.number(), 0, 0, POSIX_FADV_DONTNEED);
+    if (storage::is_unsupported_call(error)) return {};  // a cold read that hits the cache is marked in the report
     if (error != 0 && error != ENOENT) return system_failure("cannot evict " + usage.path, error);
   }
   return {};
@@ -157,8 +161,10 @@ Outcome<> await_write_back(const std::string& directory) {
   const std::string root = directory + "/";
   for (const FileUsage& usage : list_files(directory)) {
     const Descriptor file = open_for_reading(root + usage.path);
-    if (file.number() < 0 ? errno != ENOENT : ::sync_file_range(file.number(), 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE) != 0)
-      return system_failure("cannot wait for the write-back of " + usage.path);
+    if (file.number() < 0 ? errno == ENOENT : ::sync_file_range(file.number(), 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE) == 0)
+      continue;
+    if (storage::is_unsupported_call(errno)) return sync_file_system(directory);
+    return system_failure("cannot wait for the write-back of " + usage.path);
   }
   return {};
 }
