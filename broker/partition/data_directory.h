@@ -22,6 +22,7 @@ struct DataDirectory {
   storage::OpenedStore layout;
   std::unique_ptr<storage::RelocatingStore> store;  // wraps `layout`
   bool lost_synced_data = false;                    // recovery found that fsynced records are gone
+  bool ignores_case = false;                        // its file system takes Orders and orders for one name
 
   /// These two are null if the layout has no ConsumeQueues.
   storage::QueueTags* queue_tags() const { return layout.commit_log ? &layout.commit_log->queue_tags() : nullptr; }

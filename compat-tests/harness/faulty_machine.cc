@@ -17,7 +17,9 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cctype>
 #include <chrono>
+#include <cstdarg>
 #include <filesystem>
 #include <map>
 #include <mutex>
@@ -135,6 +137,21 @@ extern "C" int fallocate(int descriptor, int mode, off_t at, off_t bytes) {
   const int result = real(descriptor, mode, at, bytes);
   if (result == 0 && (mode & FALLOC_FL_PUNCH_HOLE) != 0) note_hole(descriptor, at);
   return result;
+}
+
+/// With "ignores-case", a file whose name is in lower case can be opened under any spelling.
+extern "C" int openat(int directory, const char* path, int flags, ...) {
+  static const auto real = next<int (*)(int, const char*, int, ...)>("openat");
+  va_list rest;
+  va_start(rest, flags);
+  const mode_t mode = (flags & O_CREAT) != 0 ? va_arg(rest, mode_t) : 0;
+  va_end(rest);
+  const int descriptor = real(directory, path, flags, mode);
+  if (descriptor >= 0 || errno != ENOENT) return descriptor;
+  if (!has("ignores-case")) return fail(ENOENT);
+  std::string lower = path;
+  for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  return real(directory, lower.c_str(), flags, mode);
 }
 
 extern "C" void* mmap(void* address, size_t bytes, int protection, int flags, int descriptor, off_t at) noexcept {

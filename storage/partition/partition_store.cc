@@ -2,6 +2,7 @@
 #include "storage/partition/partition_store.h"
 
 #include <algorithm>
+#include <cctype>
 #include <cstring>
 
 #include "protocol/base/check.h"
@@ -27,6 +28,11 @@ ReadBatches copy_batches(std::span<const BufferedBatch> batches) {
   return result;
 }
 
+std::string folded_directory_name(std::string name) {
+  for (char& c : name) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  return name;
+}
+
 }  // namespace
 
 /// Either batches in memory or segments to read.
@@ -40,7 +46,7 @@ PartitionId PartitionStore::add(std::shared_ptr<PartitionLog> log) {
   const CatalogEntry entry = log->snapshot();
   const PartitionId id{next_id_++};
   ids_.emplace(std::pair(entry.spec.topic, entry.spec.queue), id);
-  directories_.insert(entry.directory);
+  directories_.insert(folded_directory_name(entry.directory));
   partitions_.emplace(
       id, Partition{std::move(log), entry.spec, StartOffset(entry.spec.start), entry.end(), entry.epochs, entry.kept});
   return id;
@@ -83,8 +89,9 @@ Result<LogPosition> PartitionStore::submit(PartitionChange change) {
 
 Result<Created> PartitionStore::create(const PartitionSpec& spec) {
   if (find(spec.topic, spec.queue)) return make_error_code(StorageErrc::partition_exists);
-  // After a crash, a re-created topic can appear before its predecessor has been removed.
-  const bool name_taken = directories_.contains(partition_directory_name(spec, false));
+  // After a crash, a re-created topic can appear before its predecessor has been removed. A name that differs only
+  // in case is taken too, because the file system may ignore case, and another broker may have accepted the topic.
+  const bool name_taken = directories_.contains(folded_directory_name(partition_directory_name(spec, false)));
   CatalogEntry entry{
       .directory = partition_directory_name(spec, name_taken), .spec = spec, .kept = {.as_of = spec.start}};
   const auto log = std::make_shared<PartitionLog>(cache_, std::move(entry));
@@ -98,7 +105,7 @@ Result<LogPosition> PartitionStore::remove(PartitionId partition) {
   ++found->log->generation;  // before the writer can touch the files
   TRY(const LogPosition position, submit({.kind = PartitionChange::Kind::kRemove, .log = found->log}));
   ids_.erase({found->spec.topic, found->spec.queue});
-  directories_.erase(found->log->directory());
+  directories_.erase(directories_.find(folded_directory_name(found->log->directory())));
   recent_.forget(partition);
   partitions_.erase(partition);
   return position;

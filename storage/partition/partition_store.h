@@ -136,7 +136,7 @@ class PartitionStore final : public LogStore, public BackgroundWork {
   // The lane's.
   std::unordered_map<PartitionId, Partition> partitions_;
   std::map<std::pair<TopicId, QueueId>, PartitionId> ids_;
-  std::unordered_set<std::string> directories_;
+  std::unordered_multiset<std::string> directories_;  // in lower case
   std::uint32_t next_id_ = 1;
   RecentBatches recent_;
   std::uint64_t recovery_read_bytes_ = 0;

@@ -120,6 +120,7 @@ Outcome<std::unique_ptr<DataDirectory>> open_data_directory(Volumes& volumes, co
     report.error += advise_rebuilding(path);
   if (opened.has_error()) return Failure{explain_failed_opening(opened.error(), report.error, shard)};
   data->layout = *std::move(opened);
+  data->ignores_case = data->files->open("IDENTITY", {}).has_value();  // every store has the file `identity`
   // A new cluster member has topics by the time its cleaner starts, which would take the missing file for an upgrade.
   if (data->layout.store().partitions().empty()) {
     if (const auto saved = storage::CleanerState{.clock = {options.now.milliseconds}}.save(*data->files);

@@ -1,9 +1,11 @@
 #include "broker/metadata/service/topics.h"
 
 #include <algorithm>
+#include <cctype>
 #include <memory>
 #include <utility>
 
+#include "broker/config/value.h"
 #include "broker/limits.h"
 #include "broker/logging/log.h"
 #include "broker/metadata/config_rules.h"
@@ -17,6 +19,8 @@
 #include "broker/metadata/topics/topic_removal.h"
 #include "broker/metadata/topics/topic_validation.h"
 #include "broker/metadata/topics/view_rules.h"
+#include "broker/partition/data_directory.h"
+#include "broker/partition/hosted_store.h"
 #include "broker/runtime/random_uuid.h"
 #include "broker/runtime/spawn.h"
 #include "storage/errors.h"
@@ -88,6 +92,22 @@ void log_removal_effects(const TopicImage& topic, const TopicRemoval& removal) {
         {{"topic", schedule}, {"target", topic.name}});
 }
 
+/// The existing or reserved topic whose directories would also be those of this one, on a file system that ignores
+/// case.
+std::optional<std::string> find_case_collision(const StoreSet& stores, const MetadataImage& image,
+                                               const std::string& name) {
+  const auto ignores_case = [](const HostedStore* store) {
+    return store->parts().directory != nullptr && store->parts().directory->ignores_case;
+  };
+  if (std::ranges::none_of(stores.all(), ignores_case) || is_internal_topic(name)) return std::nullopt;
+  std::string lower = name;
+  for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  if (is_internal_topic(lower) || lower == kMetadataTopic || lower == storage::kRelocationTopic) return lower;
+  for (const auto& topic : image.by_name)
+    if (equal_ignoring_case(topic->name, name)) return topic->name;
+  return std::nullopt;
+}
+
 }  // namespace
 
 Topics::Topics(PartitionRegistry& registry, MetadataLog& metadata) : registry_(registry), metadata_(metadata) {
@@ -129,6 +149,9 @@ std::optional<TopicOutcome> Topics::name_objection(const std::string& name) cons
   if (const auto& other = image->by_metric_name.find(name))
     return topic_error(ErrorCode::kInvalidTopicException,
                        "Topic '" + name + "' collides with existing topic: " + other->name);
+  if (const auto other = find_case_collision(registry_.stores(), *image, name))
+    return topic_error(ErrorCode::kInvalidTopicException, "Topic '" + name + "' collides with topic '" + *other +
+                                                              "', because the broker's file system ignores case.");
   return std::nullopt;
 }
 

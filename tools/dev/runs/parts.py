@@ -188,6 +188,7 @@ FULL = {
     "delayed delivery under faults": script("schedule topics and back-off over kills and failovers", "history/delayed_delivery_test.py"),
     "directories with Kafka's tools": registered_tests("moving a partition between directories with Kafka's tools", "directories.kafka_tools"),
     "scripts with Kafka's names": registered_tests("the image's scripts print what Kafka's own print", "installation.kafka_output_originals"),
+    "missing system calls": registered_tests("braid compare without the optional system calls", "frames.missing_calls_in_compare"),
     "directories with hung reads": registered_tests("a directory whose reads hang", "directories.hung_reads"),
     "directories from a backup": registered_tests("a restored metadata directory", "directories.restore"),
     "directories in a cluster": registered_tests("a failed, full or hung directory in a cluster", "directories.cluster"),
