@@ -26,9 +26,18 @@ class Pip(CommandCase):
         try:
             fetched.run([sys.executable, "-m", "venv", programs.parent])
             fetched.run([programs / "pip", "download", "--quiet", "--dest", self.out / "wheels", "flit_core"])
+            fetched.run([sys.executable, "-m", "venv", self.out / "tools"])
+            fetched.run([self.out / "tools/bin/pip", "install", "--quiet", "twine"])
         except fetched.NotRun as reason:
             self.skipTest(str(reason))
-        fetched.build([programs / "python", "-I", "-m", "pip", "install", "--quiet", "--no-index", "--find-links", self.out / "wheels", source])
+        pip = [programs / "python", "-I", "-m", "pip"]
+        fetched.build([*pip, "wheel", "--quiet", "--no-index", "--find-links", self.out / "wheels", "--wheel-dir", self.out / "built", source])
+        wheel, = (self.out / "built").iterdir()
+        fetched.build([self.out / "tools/bin/twine", "check", "--strict", wheel])
+        fetched.build([*pip, "install", "--quiet", "--no-index", wheel])
+        information, = programs.parent.glob(f"lib/*/site-packages/{PACKAGE.name}-*.dist-info")
+        self.assertIn("\nLicense-Expression: Apache-2.0\n", (information / "METADATA").read_text())
+        self.assertEqual([each.read_text() for each in information.rglob("LICENSE")], [(PACKAGE.parents[1] / "LICENSE").read_text()])
         installed, = programs.parent.glob(f"lib/*/site-packages/{PACKAGE.name}")
         self.assertEqual(files_in(installed), files_in(source / PACKAGE.name))
         shutil.rmtree(source)
