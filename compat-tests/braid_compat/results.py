@@ -9,6 +9,7 @@ CORE, FEATURES, STRICT = LEVELS = ("core", "features", "strict")
 # The verdicts of a scenario, from the best to the worst.
 SAME, HARMLESS, NOT_RUN, UNSUPPORTED, DIFFERS = VERDICTS = ("same", "differs harmlessly", "not run", "not supported", "differs")
 PASSES, FAILS, PARTLY_RUN = "passes", "fails", "partly run"  # the core and a feature have one of these verdicts, or NOT_RUN or UNSUPPORTED
+UNSEEN, SWITCHED_OFF = "effect not seen", "switched off"  # a feature's detailed verdict may have these in place of PASSES and UNSUPPORTED
 
 
 class Interrupted(Exception):
@@ -60,6 +61,8 @@ class Result:
     compared: int = 0  # responses
     left_out: dict[str, int] = dataclasses.field(default_factory=dict)  # the number of requests that were not sent or not compared, by the reason
     findings: list[Finding] = dataclasses.field(default_factory=list)
+    is_effect_unseen: bool = False  # it has left out the step that shows that its feature does anything
+    is_switched_off: bool = False  # its absence is due to the broker's configuration
 
     def differences(self) -> list[FieldDifference]:
         return [each for finding in self.findings for each in finding.differences]
@@ -89,6 +92,13 @@ def verdict_of(results: list[Result], size: int = 0) -> str:
     return PARTLY_RUN if NOT_RUN in verdicts or len(results) < size else PASSES
 
 
+def detailed(verdict: str, results: list[Result]) -> str:
+    """Refines the verdict that verdict_of() has given to these results."""
+    if verdict == PASSES and any(each.is_effect_unseen for each in results):
+        return UNSEEN
+    return SWITCHED_OFF if verdict == UNSUPPORTED and any(each.is_switched_off for each in results) else verdict
+
+
 @dataclasses.dataclass
 class Run:
     target: str
@@ -102,6 +112,7 @@ class Run:
     is_selection: bool = False  # the user has chosen scenarios by name
     is_lost: bool = False  # a broker has stopped responding
     problem: str = ""  # a sentence that says why the run cannot count as a success, whatever its scenarios show
+    mode: str = ""  # verdicts of different modes are not comparable
 
     @property
     def core_verdict(self) -> str:
@@ -115,6 +126,11 @@ class Run:
         """Of every part of the core, or of every feature, including those that were not selected."""
         results = self.features(level)
         return {name: verdict_of(results.get(name, []), size) for name, size in self.sizes[level].items()}
+
+    def detailed_verdicts(self, level: str) -> dict[str, str]:
+        """As verdicts(), in the words that the reports show."""
+        results = self.features(level)
+        return {name: detailed(verdict, results.get(name, [])) for name, verdict in self.verdicts(level).items()}
 
     def of_level(self, level: str) -> list[Result]:
         return [each for each in self.results if each.level == level]

@@ -1,5 +1,7 @@
 """Runs many scenarios on one cluster, and leaves nothing of them behind."""
 
+from __future__ import annotations
+
 import concurrent.futures
 import dataclasses
 import threading
@@ -8,6 +10,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import TypeVar
 
 from braid_compat.checks import running
+from braid_compat.checks.context import NotSupported, SwitchedOff
 from braid_compat.checks.scenario import Check
 from braid_compat.client import cleanup
 from braid_compat.client.cluster_info import ClusterInfo
@@ -59,13 +62,18 @@ def leftovers(cluster: ClusterInfo, prefix: str) -> str:
     return problem and f"{problem}. To try again, add --clean-up {prefix} to the command."
 
 
+def mode_of(cluster: ClusterInfo) -> str:
+    """The options that decide which steps a scenario may take."""
+    return ("disposable cluster" if cluster.is_disposable else "cluster in use") + ", SCRAM login" * (cluster.security.mechanism in cleanup.SCRAM_MECHANISMS)
+
+
 class Runner:
     """One run. Setting `stop` ends it early, after its cleanup."""
 
     def __init__(self, cluster: ClusterInfo, known: ExpectedDifferences, stop: threading.Event, fails_on_strict: bool = True) -> None:
         self._cluster, self._known, self._stop, self._fails_on_strict = cluster, known, stop, fails_on_strict
         self._recorded: dict[str, recordings.Recording] = {}
-        self._absences: dict[str, str] = {}  # by feature
+        self._absences: dict[str, NotSupported | None] = {}  # by feature
         self._probing = {name: threading.Lock() for name in running.all_features()}
         self._timed_out: list[str] = []
         self._is_lost = self._has_core_failed = False
@@ -85,7 +93,7 @@ class Runner:
         ordered = [results.get(each.name) or self._labelled(each, Result(each.name, each.feature, INTERRUPTED)) for each in chosen]
         sizes = {level: {name: len(each.checks) for name, each in running.all_features().items() if each.level == level} for level in (CORE, FEATURES)}
         return Run(target, self._cluster.prefix, time.monotonic() - begin, ordered, self._notices(ordered) + [left] * bool(left), sizes, target, date,
-                   is_lost=self._is_lost, problem=self._problem(ordered, harmful))
+                   is_lost=self._is_lost, problem=self._problem(ordered, harmful), mode=mode_of(self._cluster))
 
     def _notices(self, results: list[Result]) -> list[str]:
         notices = ["A broker stopped responding during the run, so some differences may have no other cause."] * self._is_lost
@@ -125,7 +133,7 @@ class Runner:
         if self._is_lost and not is_alive(self._cluster, briefly=True):
             return Result(scenario.name, scenario.feature, BROKER_LOST)
         if absence := self._absence(scenario):
-            return Result(scenario.name, scenario.feature, absence=absence)
+            return Result(scenario.name, scenario.feature, absence=str(absence), is_switched_off=isinstance(absence, SwitchedOff))
         result = running.play(scenario, self._cluster, self._stop) if isinstance(scenario, Check) else self._replay(scenario)
         if self._stop.is_set():  # Ctrl-C also stops the temporary broker
             raise Interrupted
@@ -139,10 +147,10 @@ class Runner:
             result = replay(scenario, self._recorded.get(scenario.name), self._cluster, self._known, self._stop)
         return result
 
-    def _absence(self, scenario: Scenario) -> str:
+    def _absence(self, scenario: Scenario) -> NotSupported | None:
         """Strict scenarios that can fail the run are played even without their feature, so that a table of known differences can name what is missing."""
         if scenario.feature not in self._probing or (scenario.level == STRICT and self._fails_on_strict):
-            return ""
+            return None
         with self._probing[scenario.feature]:
             if scenario.feature not in self._absences:
                 self._absences[scenario.feature] = running.absence_of(running.all_features()[scenario.feature], self._cluster, self._stop)

@@ -10,9 +10,23 @@ import unittest
 
 from braid_compat.limits import TIMEOUT_SECONDS
 from braid_compat.protocol.schemas import API_KEYS
-from braid_compat.results import DIFFERS, FAILS, PASSES, SAME, UNSUPPORTED
+from braid_compat.results import DIFFERS, FAILS, PASSES, SAME, UNSEEN, UNSUPPORTED
 from braid_compat.temporary_broker import SETTINGS
-from faults import administration, fetching, groups, harmless, newer_groups, producing, refusals, transactions  # noqa: F401 (they fill FAULTS)
+from faults import (  # noqa: F401 (they fill FAULTS)
+    administration,
+    fetching,
+    groups,
+    harmless,
+    newer_groups,
+    producing,
+    refusals,
+    transactions,
+    with_configuration,
+    with_deletions,
+    with_rebalances,
+    with_sessions,
+    with_time,
+)
 from faults.table import FAULTS
 from faulty_proxy import FaultyProxy
 from harness import broker as braid
@@ -41,7 +55,7 @@ def run_suite(apis, change, scenarios=(), timeout=TIMEOUT_SECONDS):
         proxy.target = reserve_port()
         addresses = {"listeners": f"PLAINTEXT://127.0.0.1:{proxy.target}", "advertised.listeners": f"PLAINTEXT://127.0.0.1:{proxy.port}",
                      "advertised.port.bind.enable": "false"}
-        with braid.Broker(SETTINGS | OBSERVABLE | AUTHORIZED | addresses):
+        with braid.Broker(SETTINGS | OBSERVABLE | AUTHORIZED | harmless.SETTINGS.get(change, {}) | addresses):
             done = braid.run("compat", f"--bootstrap-server=127.0.0.1:{proxy.port}", f"--out={out}", f"--timeout={timeout * TIMEOUT_FACTOR:.0f}",
                              "--level=features", *(f"--only=*{each}*" for each in scenarios), seconds=10 * braid.PATIENCE_SECONDS)
         results = pathlib.Path(out, "results.json")
@@ -95,6 +109,8 @@ class WholeRuns(Case):
                 verdicts = outcome.results["verdicts"]
                 others = {name: verdict for name, verdict in verdicts["features"].items() if verdict != PASSES}
                 self.assertEqual((outcome.exit_code, verdicts["core"], others), (0, PASSES, dict.fromkeys(absent, UNSUPPORTED)), outcome.output)
+                cleaning = {verdicts["detailed_features"][name] for name in ("compaction", "retention")}
+                self.assertEqual(cleaning, {UNSEEN if change is harmless.hides_its_settings else PASSES}, outcome.output)
 
     def test_the_first_line_reports_a_broken_core(self):
         outcome = run_suite(FAULTS[COMBINED_FAULT].apis, FAULTS[COMBINED_FAULT].change)

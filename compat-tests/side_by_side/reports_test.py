@@ -105,6 +105,34 @@ class Comparisons(unittest.TestCase):
         for shown in (comparison.as_text(), comparison.as_html()):
             self.assertIn("left out in ACLs on Mine: no listener has SCRAM", shown)
 
+    def test_a_feature_whose_effect_was_not_seen_does_not_pass(self):
+        run = run_of()
+        run.results[-1].left_out, run.results[-1].is_effect_unseen = {"no listener has SCRAM": 1}, True
+        line, data = "Mine: the core passes. Features that pass: transactions. Features whose effect was not seen: ACLs.", reports.as_json(run)
+        self.assertEqual((data["summary"], exit_code(run)), (line, 0))
+        self.assertEqual([data["verdicts"][field]["ACLs"] for field in ("features", "detailed_features")], ["passes", "effect not seen"])
+        self.assertRegex(reports.as_html(run), "<th>ACLs</th><td[^>]*>effect not seen</td>")
+        self.assertIn(b'<skipped message="effect not seen: no listener has SCRAM"', reports.as_junit(run))
+        earlier = json.loads(json.dumps(data))
+        del earlier["verdicts"]["detailed_features"]  # as 0.6.0 wrote it
+        comparison = Comparison([self.saved("a", run), self.saved("b", earlier), self.saved("c", run_of())])
+        self.assertRegex(comparison.as_text(), r"\nACLs +effect not seen +effect not seen +passes\n")
+        self.assertRegex(comparison.as_html(), "<th>ACLs</th><td[^>]*>effect not seen</td>")
+        self.assertEqual([comparison.as_json()[field]["ACLs"][0] for field in ("features", "detailed_features")], ["passes", "effect not seen"])
+
+    def test_a_feature_that_is_switched_off_is_not_called_unsupported(self):
+        run = run_of(transactions="aa", acls="a")
+        run.results[-1].is_switched_off = True
+        data = reports.as_json(run)
+        self.assertEqual(data["summary"], "Mine: the core passes. Features switched off: ACLs. Features not supported: transactions.")
+        self.assertEqual([data["verdicts"][field]["ACLs"] for field in ("features", "detailed_features")], ["not supported", "switched off"])
+
+    def test_runs_in_different_modes_get_a_warning(self):
+        first, second, third = (self.saved(label, run_of(label=label, mode=mode)) for label, mode in (("A", "in use"), ("B", "in use"), ("C", "disposable")))
+        self.assertEqual(Comparison([first, second]).warnings(), [])
+        warning, = Comparison([first, third]).warnings()
+        self.assertRegex(warning, "different modes.*in use for A; disposable for C")
+
     def test_a_result_of_the_previous_release_has_only_the_strict_level(self):
         data = Comparison([self.saved("a", run_of()), self.saved("b", OLD)]).as_json()
         self.assertEqual((data["results"][1]["label"], data["core"], data["strict"]["differs"]), ("old:9092", ["passes", "not run"], [None, 1]))

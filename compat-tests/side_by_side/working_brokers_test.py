@@ -10,7 +10,7 @@ import unittest
 
 from braid_compat.checks.running import all_features
 from braid_compat.protocol.errors import values_of
-from braid_compat.results import FEATURES, PASSES, UNSUPPORTED
+from braid_compat.results import FEATURES, PASSES, SWITCHED_OFF, UNSEEN, UNSUPPORTED
 from faults_test import AUTHORIZED, OBSERVABLE, SETTINGS
 from harness import broker as braid
 from harness import fetched, quiet_topics
@@ -26,6 +26,11 @@ ALL_ACLS = {"resource_type_filter": ANY, "resource_name_filter": None, "pattern_
 LISTINGS = (("metadata", 12, {"topics": None}, "name"), ("list_groups", 4, {}, "group_id"), ("describe_acls", 3, ALL_ACLS, "resource_name"),
             ("describe_client_quotas", 1, {}, "entity_name"), ("describe_user_scram_credentials", 0, {"users": None}, "user"),
             ("list_transactions", 0, {"state_filters": ["Ongoing"]}, "transactional_id"))
+# Applications work with these, so no scenario may rely on Kafka's own values.
+OTHER_DEFAULTS = {"message.max.bytes": 262_144, "compression.type": "gzip", "num.partitions": 3, "log.cleanup.policy": "compact",
+                  "log.message.timestamp.type": "LogAppendTime", "log.message.timestamp.before.max.ms": 3_600_000, "log.retention.ms": 3_600_000,
+                  "log.retention.bytes": 1_000_000, "group.max.session.timeout.ms": 30_000, "transaction.max.timeout.ms": 30_000,
+                  "max.incremental.fetch.session.cache.slots": 0}
 
 
 def resources(cluster):
@@ -49,6 +54,7 @@ class Case(unittest.TestCase):
             self.assertEqual((results["verdicts"]["core"], results["verdicts"]["features"]), (PASSES, expected), done.stdout)
             unobserved = [each["left_out"] for each in results["scenarios"] if each["feature"] in ("compaction", "retention") and each["left_out"]]
             self.assertEqual(unobserved, [])
+            self.assertEqual(results["verdicts"]["detailed_features"]["ACLs"], SWITCHED_OFF if "ACLs" in absent else UNSEEN)  # there is no login
             for broker in cluster.brokers.values() if quiet_topics.COUNT else ():
                 print(f"counted: on broker {broker.id}, {quiet_topics.describe_lane(broker.http_get('/metrics?detail=broker'))}")
             self.assertEqual(resources(cluster), before)
@@ -70,8 +76,8 @@ class OnKafka(Case):
     def test_4_4(self):
         self.assert_passes(self.kafka("4.4.0"), absent=("ACLs",))
 
-    def test_4_4_with_an_authorizer(self):
-        self.assert_passes(self.kafka("4.4.0", AUTHORIZED))
+    def test_4_4_with_an_authorizer_and_other_defaults(self):
+        self.assert_passes(self.kafka("4.4.0", AUTHORIZED | OTHER_DEFAULTS))
 
 
 class OnBraid(Case):

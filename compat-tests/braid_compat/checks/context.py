@@ -36,6 +36,10 @@ class NotSupported(Exception):
     """The broker says that it lacks the feature. The text says how."""
 
 
+class SwitchedOff(NotSupported):
+    """The broker says that its configuration disables the feature."""
+
+
 @dataclasses.dataclass(frozen=True)
 class Exchange:
     """A request and its response, which is None if there was none."""
@@ -77,6 +81,7 @@ class Context:
         self.last = Exchange("", 0, {})
         self.response_count = 0
         self.left_out: dict[str, int] = {}
+        self.is_effect_unseen = False
         self._name_count = 0
 
     def __enter__(self) -> Context:
@@ -171,6 +176,11 @@ class Context:
     def leave_out(self, reason: str) -> None:
         """Reports a part of the scenario that does not apply to this cluster."""
         self.left_out[reason] = self.left_out.get(reason, 0) + 1
+
+    def leave_out_effect(self, reason: str) -> None:
+        """As leave_out(), for the part that shows that the feature does anything. The feature then cannot pass."""
+        self.leave_out(reason)
+        self.is_effect_unseen = True
 
     @contextlib.contextmanager
     def set_up(self, what: str) -> Iterator[None]:

@@ -17,12 +17,13 @@ from typing import Any
 from braid_compat.checks.context import Context, Failure, errors_in
 from braid_compat.checks.offsets import commit_body, expect_accepted, new_group_id
 from braid_compat.checks.partitions import Partition
+from braid_compat.client.routing import GROUP_KEY
 from braid_compat.protocol.codec import Fields
 from braid_compat.protocol.errors import COORDINATOR_NOT_READY, name_of
 
 SESSION_MS, REBALANCE_MS = 20_000, 300_000
 STEP_SECONDS = 0.05  # the pause while no member makes progress
-NEW, JOINING, SYNCING, STABLE = "new", "waiting for JoinGroup", "waiting for SyncGroup", "stable"
+NEW, JOINING, ASSIGNING, SYNCING, STABLE = "new", "waiting for JoinGroup", "assigning", "waiting for SyncGroup", "stable"
 REBALANCING = "REBALANCE_IN_PROGRESS"
 
 
@@ -49,12 +50,14 @@ class Group:
         self.members: list[Member] = []  # that are running; remove one to simulate its crash
         self.plan: Fields = {}  # the last JoinGroup response from which a leader has computed assignments
         self.assignments: dict[str, bytes] = {}  # of that leader, by Member.identity
+        self.is_leader_stalled = False  # while it is set, the leader does not send its assignment
         self._planned = context.last  # the exchange that a failure of the plan is reported with
 
-    def add(self, protocols: Sequence[str] = ("range",), instance_id: str | None = None, session_ms: int = SESSION_MS) -> Member:
-        """The member joins in the next settle()."""
-        session_ms = max(session_ms, int(self.context.cluster.facts.get("group.min.session.timeout.ms") or 0))
-        self.members.append(Member(self, protocols, instance_id, session_ms))
+    def add(self, protocols: Sequence[str] = ("range",), instance_id: str | None = None, session_ms: int = SESSION_MS,
+            rebalance_ms: int = REBALANCE_MS) -> Member:
+        """The member joins in the next settle(). Its session timeout is moved into the range that the broker allows."""
+        lowest, highest = (int(self.context.cluster.facts.get(f"group.{end}.session.timeout.ms") or 0) for end in ("min", "max"))
+        self.members.append(Member(self, protocols, instance_id, max(min(session_ms, highest or session_ms), lowest), rebalance_ms))
         return self.members[-1]
 
     def assign(self, joined: Fields) -> list[Fields]:
@@ -93,12 +96,13 @@ def _identity(listed: Fields) -> str:
 class Member:
     """It has a connection of its own, and acts only inside step()."""
 
-    def __init__(self, group: Group, protocols: Sequence[str], instance_id: str | None, session_ms: int) -> None:
-        self.group, self.protocols, self.instance_id, self.session_ms = group, protocols, instance_id, session_ms
+    def __init__(self, group: Group, protocols: Sequence[str], instance_id: str | None, session_ms: int, rebalance_ms: int = REBALANCE_MS) -> None:
+        self.group, self.protocols, self.instance_id, self.session_ms, self.rebalance_ms = group, protocols, instance_id, session_ms, rebalance_ms
         self._context = group.context
         self._connection = group.context.name("member")
         self.user_data = (instance_id or self._connection).encode() + b"\0\xff"  # a change takes effect with join()
         self.state, self.id, self.generation, self.protocol, self.is_leader, self.assignment = NEW, "", -1, "", False, b""
+        self._assignments: list[Fields] = []  # for its next SyncGroup
         self._poll: Callable[[], Fields | None] = lambda: None
         self.exchange = group.context.last  # its last JoinGroup or SyncGroup, for the report of a failure
 
@@ -130,8 +134,13 @@ class Member:
         self.group.members.remove(self)
         self._context.expect("errors", errors_in(self.call("leave_group", member_id=self.id, members=[{**self._names(), "reason": "closing"}])), [])
 
+    def reconnect(self) -> None:
+        """Closes the connection, and so abandons a request that is waiting."""
+        self._context.client.connection(self._connection, self._context.client.coordinator(GROUP_KEY, self.group.id)).close()
+        self._connection = self._context.name("member")
+
     def join_body(self) -> Fields:
-        return {"session_timeout_ms": self.session_ms, "rebalance_timeout_ms": REBALANCE_MS, "protocol_type": self.group.protocol_type, **self._names(),
+        return {"session_timeout_ms": self.session_ms, "rebalance_timeout_ms": self.rebalance_ms, "protocol_type": self.group.protocol_type, **self._names(),
                 "protocols": [{"name": name, "metadata": self.metadata(name)} for name in self.protocols]}
 
     def join(self) -> None:
@@ -143,6 +152,8 @@ class Member:
         if self.state == NEW:
             self.join()
             return True
+        if self.state == ASSIGNING:
+            return self._send_sync()
         response = self.heartbeat() if self.state == STABLE else self._poll()
         if response is None or (self.state == STABLE and not response["error_code"]):
             return False
@@ -181,9 +192,15 @@ class Member:
         self._context.require(joined["generation_id"] >= max(self.generation, 0), "generation_id", joined["generation_id"], "one that does not go back")
         self.generation, self.protocol, self.is_leader = joined["generation_id"], joined["protocol_name"], joined["leader"] == self.id
         self._expect_protocol(joined)
-        assignments = self.group.assign(joined) if self.is_leader and not joined.get("skip_assignment") else []
+        self.state, self._assignments = ASSIGNING, self.group.assign(joined) if self.is_leader and not joined.get("skip_assignment") else []
+        self._send_sync()
+
+    def _send_sync(self) -> bool:
+        if self.is_leader and self.group.is_leader_stalled:
+            return False
         self._start(SYNCING, "sync_group", generation_id=self.generation, protocol_type=self.group.protocol_type, protocol_name=self.protocol,
-                    assignments=assignments, **self._names())
+                    assignments=self._assignments, **self._names())
+        return True
 
     def _expect_protocol(self, response: Fields) -> None:
         for field, own in (("protocol_type", self.group.protocol_type), ("protocol_name", self.protocol)):
@@ -198,10 +215,11 @@ class Member:
         self.exchange = self._context.last
 
 
-def settle(*groups: Group) -> None:
-    """Runs the members until each group is stable with just them, and verifies what they were told. The groups share their waits."""
+def settle(*groups: Group, seconds: float = 0) -> None:
+    """Runs the members until each group is stable with just them, and verifies what they were told. The groups share their waits.
+    By default, there is time for a session to expire."""
     context, members = groups[0].context, [member for group in groups for member in group.members]
-    deadline = time.monotonic() + context.cluster.timeout + max((each.session_ms for each in members), default=0) / 1000
+    deadline = time.monotonic() + (seconds or context.cluster.timeout + max((each.session_ms for each in members), default=0) / 1000)
     while True:
         is_busy = any([member.step() for member in members])
         obstacle = next(filter(None, (group.obstacle() for group in groups)), "")

@@ -77,6 +77,12 @@ def expect_end(context: Context, partition: Partition, end: int) -> None:
     context.eventually(lambda: context.expect("the latest offset", list_offset(context, partition)["offset"], end))
 
 
+def delete_records(context: Context, offsets: Mapping[Partition, int]) -> Fields:
+    """The response, which may have errors."""
+    topics = [{"name": name, "partitions": [{"partition_index": index, "offset": offset} for index, offset in own]} for name, own in by_topic(offsets).items()]
+    return context.call("delete_records", topics=topics, timeout_ms=context.timeout_ms)
+
+
 def fetch_body(offsets: Mapping[Partition, int], committed: bool = False, partition_bytes: int = PARTITION_BYTES, leader_epoch: int = -1,
                **others: int) -> Fields:
     common = {"partition_max_bytes": partition_bytes, "current_leader_epoch": leader_epoch}

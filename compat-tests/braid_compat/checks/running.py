@@ -81,19 +81,19 @@ def unlisted_api(check: Check, cluster: ClusterInfo) -> str:
     return f"the broker does not list {missing[0]}" if missing else ""
 
 
-def absence_of(feature: Feature, cluster: ClusterInfo, stop: threading.Event) -> str:
-    """How the broker shows that it lacks the feature, or an empty string. If the probe fails in another way, the scenarios will report that."""
+def absence_of(feature: Feature, cluster: ClusterInfo, stop: threading.Event) -> NotSupported | None:
+    """How the broker shows that it lacks the feature, if it does. If the probe fails in another way, the scenarios will report that."""
     if feature.apis and not any(map(cluster.shared_versions, feature.apis)):
-        return f"the broker does not list {feature.apis[0]}"
+        return NotSupported(f"the broker does not list {feature.apis[0]}")
     if feature.probe:
         with Context(cluster, stop) as context:
             try:
                 feature.probe(context)
             except NotSupported as reason:
-                return str(reason)
+                return reason
             except (NotRun, *FAILURES):
-                return ""
-    return ""
+                return None
+    return None
 
 
 def play(check: Check, cluster: ClusterInfo, stop: threading.Event) -> Result:
@@ -109,4 +109,5 @@ def play(check: Check, cluster: ClusterInfo, stop: threading.Event) -> Result:
         except FAILURES as error:
             result.findings.append(_finding(context, error))
     result.compared, result.left_out, result.seconds = context.response_count, context.left_out, round(time.monotonic() - begin, 2)
+    result.is_effect_unseen = context.is_effect_unseen
     return result

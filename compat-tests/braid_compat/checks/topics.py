@@ -5,21 +5,20 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from braid_compat.checks.context import Context, only
-from braid_compat.checks.partitions import LATEST, Partition, list_offsets
+from braid_compat.checks.partitions import LATEST, Partition, leader_of, list_offsets
+from braid_compat.limits import PARTITIONS_MAX
 from braid_compat.protocol.codec import Fields
 from braid_compat.results import NotRun
 
 REPLICAS_USUAL = 3
 # A scenario must not depend on the cluster's defaults for these. They are set only where the cluster reports another value.
-ASSUMED = {"cleanup.policy": ("log.cleanup.policy", "delete"), "message.timestamp.type": ("log.message.timestamp.type", "CreateTime"),
-           "compression.type": ("compression.type", "producer"), "max.message.bytes": ("message.max.bytes", "1048588"),
-           "message.timestamp.before.max.ms": ("log.message.timestamp.before.max.ms", str(2**63 - 1))}
+ASSUMED = {"cleanup.policy": "delete", "message.timestamp.type": "CreateTime", "compression.type": "producer", "max.message.bytes": "1048588",
+           "message.timestamp.before.max.ms": str(2**63 - 1), "message.timestamp.difference.max.ms": str(2**63 - 1), "retention.bytes": "-1"}
 
 
 def new_topic(context: Context, name: str, partitions: int = 1, configs: Mapping[str, object] | None = None) -> Fields:
     """An element of a CreateTopics request. It has enough replicas for the usual min.insync.replicas."""
-    facts = context.cluster.facts
-    settings = {**{key: value for key, (broker_key, value) in ASSUMED.items() if facts.get(broker_key, value) != value}, **(configs or {})}
+    settings = {**{key: value for key, value in ASSUMED.items() if context.cluster.topic_defaults.get(key, value) != value}, **(configs or {})}
     return {"name": name, "num_partitions": partitions, "replication_factor": min(REPLICAS_USUAL, len(context.cluster.brokers)),
             "configs": [{"name": key, "value": str(value)} for key, value in settings.items()]}
 
@@ -57,6 +56,13 @@ def create_partitions(context: Context, count: int, configs: Mapping[str, object
     """As create_topic(), and returns the partitions."""
     name = create_topic(context, count, configs)
     return [(name, index) for index in range(count)]
+
+
+def create_neighbors(context: Context) -> list[Partition]:
+    """Two or three partitions of a new topic that have the same leader, so that one request covers them."""
+    partitions = create_partitions(context, min(len(context.cluster.brokers) + 2, PARTITIONS_MAX))
+    leaders = [leader_of(context, each) for each in partitions]
+    return [each for each, leader in zip(partitions, leaders) if leader == max(leaders, key=leaders.count)][:3]
 
 
 def create_whole_topic(context: Context, count: int) -> list[Partition]:

@@ -29,6 +29,7 @@ class ClusterInfo:
     versions: dict[str, range] = dataclasses.field(default_factory=dict)  # that it advertises, by API
     features: dict[str, int] = dataclasses.field(default_factory=dict)  # the finalized level of each that it supports
     facts: dict[str, str] = dataclasses.field(default_factory=dict)  # its settings, and what else needs.tsv names
+    topic_defaults: dict[str, str] = dataclasses.field(default_factory=dict)  # as far as it reports them, by the key of a topic
     hides_settings: bool = False  # the user may not describe a broker's configuration
     unanswered: dict[str, str] = dataclasses.field(default_factory=dict)  # the advertised APIs that failed during discovery, with the reason
     bootstrap: dict[int, Address] = dataclasses.field(default_factory=dict)  # by ids that no broker has; empty after discovery

@@ -19,6 +19,11 @@ from braid_compat.protocol.errors import NOT_AUTHORIZED, REFUSED_BY_SETTING, cod
 from braid_compat.protocol.schemas import API_KEYS
 
 DELETE_RIGHT = 1 << 6
+CONFIGS_VERSION = 5  # from this version on, CreateTopics reports a topic's settings
+# The settings of a topic on which scenarios depend, each with the broker's key for its default.
+BROKER_KEYS = {"compression.type": "compression.type", "max.message.bytes": "message.max.bytes",
+               **{key: f"log.{key}" for key in ("cleanup.policy", "message.timestamp.type", "message.timestamp.before.max.ms",
+                                                "message.timestamp.difference.max.ms", "retention.bytes")}}
 SOFTWARE: Fields = {"client_software_name": "braid-compat", "client_software_version": "1"}
 
 
@@ -128,6 +133,18 @@ def _probe_own_requests(client: Client, name: str) -> None:
         _probe(client, api, body, client.home)
 
 
+def _learn_topic_defaults(client: Client, name: str) -> None:
+    """A broker that does not show its settings to the user may still report those of a topic that it validates."""
+    cluster = client.cluster
+    cluster.topic_defaults = {key: cluster.facts[broker_key] for key, broker_key in BROKER_KEYS.items() if broker_key in cluster.facts}
+    if "max.message.bytes" in cluster.topic_defaults or CONFIGS_VERSION not in cluster.versions.get("create_topics", ()):
+        return
+    if cluster.facts["deleting topics"] == "allowed":  # a broker that ignores validate_only creates the topic, which the cleanup must remove
+        body = {"topics": [{"name": name, "num_partitions": 1, "replication_factor": -1}], "timeout_ms": 30_000, "validate_only": True}
+        for topic in (_probe(client, "create_topics", body) or {}).get("topics", []):
+            cluster.topic_defaults |= {each["name"]: each["value"] for each in topic.get("configs") or [] if each["name"] in BROKER_KEYS and each["value"]}
+
+
 def _learn_facts(client: Client) -> None:
     cluster, name = client.cluster, f"{client.cluster.prefix}probe"
     broker = {"resource_type": BROKER, "resource_name": str(client.home), "configuration_keys": None}
@@ -152,6 +169,7 @@ def _learn_facts(client: Client) -> None:
         cluster.facts["deleting topics"] = "TOPIC_AUTHORIZATION_FAILED"
     others = [topic for topic in client.ask("metadata", {"topics": None})["topics"] if not topic.get("is_internal")]
     cluster.facts["other topics"] = str(len(others))
+    _learn_topic_defaults(client, name)
 
 
 def discover(addresses: list[Address], security: Security, timeout: float, is_disposable: bool = False, is_temporary: bool = False,

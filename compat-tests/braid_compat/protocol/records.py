@@ -67,11 +67,12 @@ def encode_records(records: Sequence[Record]) -> bytes:
 
 
 def encode_batch(records: Sequence[Record], codec: str = "none", *, producer_id: int = -1, producer_epoch: int = -1, base_sequence: int = -1,
-                 attributes: int = 0, base_offset: int = 0, leader_epoch: int = -1) -> bytes:
+                 attributes: int = 0, base_offset: int = 0, leader_epoch: int = -1, max_timestamp: int | None = None) -> bytes:
     """`codec` is a key of compression.CODECS. The records get consecutive offsets."""
     body = compress(codec, encode_records(records))
     covered = struct.pack(">hiqqqhii", attributes & ~CODEC_BITS | CODECS[codec], len(records) - 1, records[0].timestamp,
-                          max(record.timestamp for record in records), producer_id, producer_epoch, base_sequence, len(records)) + body
+                          max(record.timestamp for record in records) if max_timestamp is None else max_timestamp, producer_id, producer_epoch,
+                          base_sequence, len(records)) + body
     return struct.pack(">qiibI", base_offset, CRC_END - LENGTH_END + len(covered), leader_epoch, 2, crc32c(covered)) + covered
 
 

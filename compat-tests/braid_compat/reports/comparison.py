@@ -30,12 +30,13 @@ class Comparison:
 
     def as_json(self) -> dict[str, Any]:
         """Each list of verdicts or counts has the order of `results`."""
-        fields = ("label", "suite_version", "date", "summary", "is_selection")
+        fields = ("label", "suite_version", "date", "summary", "is_selection", "mode")
         scenarios = [{"scenario": name, "level": each.level, "feature": each.feature, "impact": each.impact, "verdicts": self._verdicts(name)}
                      for name, each in self._differing.items()]
         return {"results": [{name: getattr(run, name) for name in fields} for run in self._runs], "core": [run.core for run in self._runs],
                 "core_parts": _by_name([run.core_parts for run in self._runs]), "features": _by_name([run.features for run in self._runs]),
-                "strict": self._strict_counts(), "differing_scenarios": scenarios, "left_out": self._left_out_steps(), "warnings": self.warnings()}
+                "detailed_features": _by_name([run.detailed_features for run in self._runs]), "strict": self._strict_counts(),
+                "differing_scenarios": scenarios, "left_out": self._left_out_steps(), "warnings": self.warnings()}
 
     def as_text(self) -> str:
         rows = [row for part in (self._overview(), *self._details().values()) for row in (*part, [""] * len(part[0]))]
@@ -52,6 +53,8 @@ class Comparison:
         versions = ", ".join(f"{run.suite_version} for {run.label}" for run in self._runs)
         found = [f"The results are from different versions of the suite, whose scenarios may differ: {versions}."] * (
             len({run.suite_version for run in self._runs}) > 1)
+        modes = "; ".join(f"{run.mode} for {run.label}" for run in self._runs)
+        found += [f"The runs were made in different modes, so some have tested more than others: {modes}."] * (len({run.mode for run in self._runs}) > 1)
         found += [f"{run.label}: only selected scenarios were run." for run in self._runs if run.is_selection]
         return found + [f"{run.label}: {run.problem}" for run in self._runs if run.problem]
 
@@ -77,7 +80,7 @@ class Comparison:
         return {column: [own.count(column) if own else None for own in verdicts] for column in STRICT_COLUMNS}
 
     def _overview(self) -> list[list[Any]]:
-        features = _by_name([run.features for run in self._runs])
+        features = _by_name([run.detailed_features for run in self._runs])
         return [["", *self._labels], ["core", *(run.core for run in self._runs)], *([name, *verdicts] for name, verdicts in features.items())]
 
     def _details(self) -> dict[str, list[list[Any]]]:
@@ -85,7 +88,8 @@ class Comparison:
         strict = {name: ["-" if count is None else count for count in own] for name, own in self._strict_counts().items() if set(own) != {None}}
         tables: dict[str, dict[str, list[Any]]] = {
             "parts of the core": _by_name([run.core_parts for run in self._runs]), "strict, for information": strict,
-            "runs": {"suite version": [run.suite_version for run in self._runs], "date": [run.date[:10] for run in self._runs]}}
+            "runs": {"suite version": [run.suite_version for run in self._runs], "date": [run.date[:10] for run in self._runs],
+                     "mode": [run.mode for run in self._runs]}}
         return {title: [[title, *self._labels], *([name, *cells] for name, cells in rows.items())] for title, rows in tables.items() if rows}
 
     def _page_parts(self) -> Iterator[str]:

@@ -15,10 +15,11 @@ from braid_compat.results import CORE, FEATURES, HARMLESS, NOT_RUN, SAME, STRICT
 def as_json(run: Run) -> dict[str, Any]:
     scenarios = [{**dataclasses.asdict(dataclasses.replace(each, findings=ordered_findings(each))), "verdict": each.verdict, "fails": each.fails}
                  for each in run.results]
-    verdicts = {"core": run.core_verdict, "core_parts": run.verdicts(CORE), "features": run.verdicts(FEATURES), "strict": counts(run.of_level(STRICT))}
+    verdicts = {"core": run.core_verdict, "core_parts": run.verdicts(CORE), "features": run.verdicts(FEATURES),
+                "detailed_features": run.detailed_verdicts(FEATURES), "strict": counts(run.of_level(STRICT))}
     return {"summary": summary(run), "label": run.label, "suite_version": __version__, "date": run.date, "target": run.target, "prefix": run.prefix,
-            "seconds": round(run.seconds, 1), "is_selection": run.is_selection, "problem": run.problem, "verdicts": verdicts, "notices": run.notices,
-            "features": {feature: counts(results) for feature, results in run.features().items()}, "scenarios": scenarios}
+            "seconds": round(run.seconds, 1), "is_selection": run.is_selection, "mode": run.mode, "problem": run.problem, "verdicts": verdicts,
+            "notices": run.notices, "features": {feature: counts(results) for feature, results in run.features().items()}, "scenarios": scenarios}
 
 
 def _add_case(suite: ElementTree.Element, result: Result) -> None:
@@ -28,12 +29,15 @@ def _add_case(suite: ElementTree.Element, result: Result) -> None:
         tag = "failure" if result.fails else "error" if (result.level, result.verdict) == (CORE, NOT_RUN) else "skipped"
         verdict = verdict_text(result) + " (for information)" * (result.differs and result.is_informational)
         ElementTree.SubElement(case, tag, message=printable(": ".join(filter(None, (verdict, result.absence or result.obstacle))))).text = details
+    elif result.is_effect_unseen:
+        ElementTree.SubElement(case, "skipped", message=printable(f"{verdict_text(result)}: {'; '.join(result.left_out)}"))
     elif details:
         ElementTree.SubElement(case, "system-out").text = details
 
 
 def as_junit(run: Run) -> bytes:
-    """It has a failure or an error exactly if the exit code is not 0. The other scenarios that differ, are not supported or did not run are skipped."""
+    """It has a failure or an error exactly if the exit code is not 0. The other scenarios that differ, are not supported, did not run
+    or did not see their feature's effect are skipped."""
     root = ElementTree.Element("testsuites", name="braid compat", time=f"{run.seconds:.1f}")
     for feature, results in run.features().items():
         suite = ElementTree.SubElement(root, "testsuite", name=feature)

@@ -8,10 +8,11 @@ from collections.abc import Iterable, Sequence
 from typing import Any
 
 from braid_compat.reports.wording import printable
-from braid_compat.results import DIFFERS, FAILS, NOT_RUN, PARTLY_RUN, PASSES, SAME, UNSUPPORTED
+from braid_compat.results import DIFFERS, FAILS, NOT_RUN, PARTLY_RUN, PASSES, SAME, SWITCHED_OFF, UNSEEN, UNSUPPORTED
 
 STYLESHEET = pathlib.Path(__file__).with_name("report.css")
-VERDICT_STYLES = {PASSES: "good", SAME: "good", FAILS: "bad", DIFFERS: "mixed", PARTLY_RUN: "mixed", UNSUPPORTED: "muted", NOT_RUN: "muted"}
+VERDICT_STYLES = {PASSES: "good", SAME: "good", FAILS: "bad", DIFFERS: "mixed", PARTLY_RUN: "mixed", UNSUPPORTED: "muted", NOT_RUN: "muted",
+                  UNSEEN: "mixed", SWITCHED_OFF: "muted"}
 
 
 def element(tag: str, text: object, style: str = "") -> str:

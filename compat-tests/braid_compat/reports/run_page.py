@@ -49,7 +49,7 @@ def _parts(run: Run) -> Iterator[str]:
     yield element("h1", first)
     yield from (element("p", sentence, "summary") for sentence in others)
     responses = sum(each.compared for each in run.results)
-    yield element("p", f"braid compat {__version__} · {run.date} · {run.target} · {responses:,} responses in {run.seconds:.0f} s", "muted")
+    yield element("p", f"braid compat {__version__} · {run.date} · {run.target} · {run.mode} · {responses:,} responses in {run.seconds:.0f} s", "muted")
     yield from (element("p", notice, "notice") for notice in run.notices)
     if failures := [each for each in run.results if each.level != STRICT and each.findings]:
         yield from (element("h2", "Failures"), *map(_scenario, failures))

@@ -1,4 +1,5 @@
-"""Reads the results.json of a run. Those of 0.5.0 have only strict scenarios, and no label, version or date."""
+"""Reads the results.json of a run. Those of 0.5.0 have only strict scenarios, and no label, version or date.
+Those of 0.6.0 have no mode and no detailed verdicts."""
 
 from __future__ import annotations
 
@@ -7,9 +8,10 @@ import json
 import pathlib
 from typing import Any
 
-from braid_compat.results import LEVELS, NOT_RUN, STRICT, VERDICTS
+from braid_compat.results import LEVELS, NOT_RUN, PASSES, STRICT, UNSEEN, VERDICTS
 
 UNKNOWN = "unknown"
+LEAVE_OUT_ONLY_THEIR_EFFECT = ("ACLs", "compaction", "quotas", "retention", "SCRAM users")  # in the results of 0.6.0
 
 
 class BadResult(Exception):
@@ -37,6 +39,8 @@ class SavedRun:
     core_parts: dict[str, str]
     features: dict[str, str]
     scenarios: dict[str, SavedScenario]
+    detailed_features: dict[str, str]
+    mode: str
 
 
 def _field(values: Any, name: str, kind: type, default: Any = None) -> Any:
@@ -56,10 +60,14 @@ def _scenario(values: Any) -> SavedScenario:
 def _run(values: Any) -> SavedRun:
     scenarios = {_field(each, "scenario", str): _scenario(each) for each in _field(values, "scenarios", list)}
     verdicts = _field(values, "verdicts", dict, {})
-    parts, features = ({name: _field(own, name, str) for name in own} for own in (_field(verdicts, key, dict, {}) for key in ("core_parts", "features")))
+    parts, features, details = ({name: _field(own, name, str) for name in own}
+                                for own in (_field(verdicts, key, dict, {}) for key in ("core_parts", "features", "detailed_features")))
+    unseen = {each.feature for each in scenarios.values() if each.level != STRICT and each.left_out and each.feature in LEAVE_OUT_ONLY_THEIR_EFFECT}
+    details = details or {name: UNSEEN if verdict == PASSES and name in unseen else verdict for name, verdict in features.items()}
     return SavedRun(_field(values, "label", str, _field(values, "target", str)), _field(values, "suite_version", str, UNKNOWN),
                     _field(values, "date", str, UNKNOWN), _field(values, "summary", str), _field(values, "problem", str, ""),
-                    _field(values, "is_selection", bool, False), _field(verdicts, "core", str, NOT_RUN), parts, features, scenarios)
+                    _field(values, "is_selection", bool, False), _field(verdicts, "core", str, NOT_RUN), parts, features, scenarios, details,
+                    _field(values, "mode", str, "") or UNKNOWN)
 
 
 def load(path: pathlib.Path) -> SavedRun:

@@ -8,7 +8,7 @@ from typing import Any
 
 from braid_compat.reports import wording
 from braid_compat.reports.wording import note, ordered_differences, ordered_findings, printable, rank, short
-from braid_compat.results import CORE, FEATURES, NOT_RUN, STRICT, UNSUPPORTED, Finding, Result, Run
+from braid_compat.results import CORE, FEATURES, NOT_RUN, STRICT, SWITCHED_OFF, UNSUPPORTED, Finding, Result, Run
 
 SCREEN_LINES = 24
 
@@ -57,7 +57,7 @@ def _omissions(results: list[Result]) -> Iterator[str]:
     grouped = collections.defaultdict(list)
     for each in results:
         if each.verdict in (NOT_RUN, UNSUPPORTED) and (each.absence or each.obstacle):
-            grouped[each.verdict, each.absence or each.obstacle].append(each)
+            grouped[SWITCHED_OFF if each.is_switched_off else each.verdict, each.absence or each.obstacle].append(each)
     for (verdict, reason), own in sorted(grouped.items(), key=lambda item: (item[0][0], -len(item[1]))):
         features = ", ".join(dict.fromkeys(each.feature for each in own if each.level != STRICT))
         yield f"{verdict} ({len(own)}{f' in {features}' * bool(features)}): {reason}"

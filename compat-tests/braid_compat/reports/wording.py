@@ -20,18 +20,22 @@ from braid_compat.results import (
     PASSES,
     SAME,
     STRICT,
+    SWITCHED_OFF,
+    UNSEEN,
     UNSUPPORTED,
     FieldDifference,
     Finding,
     Result,
     Run,
+    detailed,
 )
 
 STRICT_COLUMNS = (SAME, HARMLESS, DIFFERS, UNSUPPORTED, NOT_RUN)
 CHECK_COLUMNS = {SAME: PASSES, DIFFERS: FAILS, UNSUPPORTED: UNSUPPORTED, NOT_RUN: NOT_RUN}  # the verdict of a core or feature scenario, and its word
 CORE_SENTENCES = {PASSES: "the core passes", FAILS: "the core fails", UNSUPPORTED: "the core is not supported", NOT_RUN: "the core was not run",
                   PARTLY_RUN: "the core was only partly run"}
-FEATURE_HEADINGS = {FAILS: "that fail", PASSES: "that pass", PARTLY_RUN: "only partly run", UNSUPPORTED: "not supported", NOT_RUN: "not run"}
+FEATURE_HEADINGS = {FAILS: "that fail", PASSES: "that pass", UNSEEN: "whose effect was not seen", PARTLY_RUN: "only partly run",
+                    SWITCHED_OFF: "switched off", UNSUPPORTED: "not supported", NOT_RUN: "not run"}
 VALUE_LENGTH_MAX = 200  # in a line of text; the files have the whole responses
 
 
@@ -72,7 +76,7 @@ def is_known(result: Result) -> bool:
 
 
 def verdict_text(result: Result) -> str:
-    return result.verdict + " (known)" * is_known(result) if result.level == STRICT else CHECK_COLUMNS[result.verdict]
+    return result.verdict + " (known)" * is_known(result) if result.level == STRICT else detailed(CHECK_COLUMNS[result.verdict], [result])
 
 
 def counts(results: list[Result]) -> dict[str, int]:
@@ -81,9 +85,10 @@ def counts(results: list[Result]) -> dict[str, int]:
 
 def check_table(run: Run, level: str) -> list[list[Any]]:
     """The heading, and a row for each part of the core or each feature that has results."""
-    verdicts = run.verdicts(level)
-    rows = [[name, verdicts[name], *(counts(own)[each] or "-" for each in CHECK_COLUMNS)] for name, own in run.features(level).items()]
-    return [["core" if level == CORE else "feature", "verdict", *CHECK_COLUMNS.values()], *rows]
+    verdicts, words = run.detailed_verdicts(level), {name: list(map(verdict_text, own)) for name, own in run.features(level).items()}
+    columns = [*CHECK_COLUMNS.values(), *(word for word in (UNSEEN, SWITCHED_OFF) if any(word in own for own in words.values()))]
+    rows = [[name, verdicts[name], *(own.count(word) or "-" for word in columns)] for name, own in words.items()]
+    return [["core" if level == CORE else "feature", "verdict", *columns], *rows]
 
 
 def strict_table(run: Run) -> list[list[Any]]:
@@ -109,7 +114,7 @@ def _core_sentence(run: Run) -> str:
 
 def _feature_sentences(run: Run) -> list[str]:
     names = collections.defaultdict(list)
-    for name, verdict in run.verdicts(FEATURES).items():
+    for name, verdict in run.detailed_verdicts(FEATURES).items():
         names[verdict].append(name)
     if names.keys() <= {NOT_RUN}:
         return ["The features were not run."]
@@ -123,7 +128,8 @@ def left_out_steps(run: Run) -> list[tuple[str, str]]:
 
 def summary_sentences(run: Run) -> list[str]:
     """The strict level is among them only if it affects the exit code."""
-    reduced = ", ".join(dict.fromkeys(feature for feature, _ in left_out_steps(run) if feature in run.sizes[FEATURES]))
+    verdicts = run.detailed_verdicts(FEATURES)
+    reduced = ", ".join(dict.fromkeys(feature for feature, _ in left_out_steps(run) if verdicts.get(feature, UNSEEN) != UNSEEN))
     others = (reduced and f"Some steps were left out in: {reduced}.", strict_sentence(run) if run.judges_strict else "", run.problem)
     return [f"{run.label}{' (selected scenarios only)' * run.is_selection}: {_core_sentence(run)}", *_feature_sentences(run), *filter(None, others)]
 

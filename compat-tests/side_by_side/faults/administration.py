@@ -174,3 +174,10 @@ def drops_scram_users(call: Call) -> None:
 def does_not_delete_scram_users(call: Call) -> None:
     if call.request["deletions"]:
         call.response = {"results": [{"user": name} for name in {each["name"] for each in having(call.request, "name")}]}
+
+
+@fault("described with their partitions", "metadata", "A client with an old version of Metadata finds no leader.")
+def names_an_unknown_leader_in_old_versions(call: Call) -> None:
+    if 1 <= call.version < 4:
+        for each in having(call.response, "leader_id"):
+            each.update(leader_id=7, replica_nodes=[7], isr_nodes=[7])

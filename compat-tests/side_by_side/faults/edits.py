@@ -40,6 +40,12 @@ def partitions(topics: list[Fields], field: str = "partitions") -> list[tuple[An
     return [(topic_of(topic), each) for topic in topics for each in topic[field]]
 
 
+def withhold_errors(call: Call, *names: str) -> None:
+    """Leaves the partitions with these errors out of the response to an incremental fetch."""
+    if call.request.get("session_epoch", 0) > 0:
+        edit(call.response, "partitions", lambda entries: [each for each in entries if each["error_code"] not in map(CODES.get, names)])
+
+
 def acknowledge(call: Call) -> None:
     """Reports success for each partition of a request that commits or deletes something, and does not forward it."""
     call.response = {"topics": [{**topic, "partitions": [{"partition_index": each["partition_index"]} for each in topic["partitions"]]}

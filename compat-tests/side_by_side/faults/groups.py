@@ -1,6 +1,7 @@
 """Classic groups and committed offsets."""
 
 from faults.edits import acknowledge, edit, having, hide_errors, partitions, put
+from faults.harmless import has_no_local_state
 from faults.table import fault
 from proxied_call import Call
 
@@ -141,3 +142,11 @@ def does_not_delete_groups(call: Call) -> None:
 @fault("OffsetDelete removes", "offset_delete", "The lag of a topic that a group no longer reads grows forever.")
 def does_not_delete_offsets(call: Call) -> None:
     acknowledge(call)
+
+
+@fault("same coordinator", "metadata describe_configs api_versions create_topics find_coordinator offset_fetch",
+       "The members of a group end up on brokers that do not know each other's commits.")
+def has_coordinators_without_shared_state(call: Call) -> None:
+    has_no_local_state(call)
+    if call.api == "offset_fetch":
+        put(call.response, "committed_offset", -1)

@@ -1,5 +1,8 @@
 """Deviations from Kafka that no client library minds. The suite must pass a broker that has them."""
 
+import random
+
+from braid_compat.client.guard import BROKER
 from braid_compat.protocol.compression import CODECS
 from braid_compat.protocol.errors import CODES
 from braid_compat.protocol.records import CODEC_BITS, HEADER
@@ -7,6 +10,7 @@ from braid_compat.protocol.schemas import API_KEYS
 from faults.edits import acknowledge, answer_produce, edit, edit_batches, having, put
 from proxied_call import Call
 
+NODES = (1, 2, 3)  # the first is the real one
 RECOMPRESSED_BYTES_MAX = 20_000
 UNORDERED = ("topics", "responses", "partitions", "partition_responses", "members", "groups", "configs", "api_keys", "topic_partitions", "acls")
 # The newest versions of Kafka 2.4, which has no topic ids and few flexible versions.
@@ -79,6 +83,32 @@ def lacks_transactions(call: Call) -> None:
         raise ConnectionError
 
 
+def has_no_local_state(call: Call) -> None:
+    """Three nodes share the broker's address. Each lists every group, and each response names other leaders and coordinators."""
+    if call.api in ("create_topics", "streams_group_heartbeat"):
+        edit(call.request, "replication_factor", lambda count: min(count, 1))
+    elif call.api == "api_versions":
+        edit(call.request, "node_id", lambda node: min(node, NODES[0]))
+    elif call.api == "alter_partition_reassignments":
+        put(call.request, "replicas", [NODES[0]])
+    elif call.api == "find_coordinator":
+        put(call.response, "node_id", random.choice(NODES))
+    elif call.api == "describe_configs" and (asked := call.request["resources"][0])["resource_type"] == BROKER:
+        name, asked["resource_name"] = asked["resource_name"], str(NODES[0])
+        for each in having(call.response, "value"):
+            each["value"] = name if each["name"] in ("node.id", "broker.id") else each["value"]
+    elif call.api in ("metadata", "describe_cluster", "describe_topic_partitions"):
+        field = "node_id" if call.api == "metadata" else "broker_id"
+        edit(call.response, "brokers", lambda brokers: [{**each, field: node} for each in brokers for node in NODES])
+        for each in (each for each in having(call.response, "leader_id") if each["leader_id"] >= 0):
+            each.update(leader_id=(node := random.choice(NODES)), replica_nodes=[node], isr_nodes=[node])
+
+
+def hides_its_settings(call: Call) -> None:
+    for result in call.response["results"] if call.api == "describe_configs" else ():
+        result["configs"] = [each for each in result["configs"] if result["resource_type"] != BROKER or each["name"] == "node.id"]
+
+
 def changes_nothing(call: Call) -> None:
     pass
 
@@ -96,4 +126,6 @@ def has_transient_errors(call: Call) -> None:
 
 # Each with the features that must then be "not supported".
 DEVIATIONS = {changes_nothing: (), differs_in_form: (), has_transient_errors: (), lacks_transactions: ("transactions",),
-              offers_old_versions: ("KIP-848 groups", "share groups", "streams groups", "quotas", "SCRAM users")}
+              offers_old_versions: ("KIP-848 groups", "share groups", "streams groups", "quotas", "SCRAM users"),
+              has_no_local_state: (), hides_its_settings: ()}
+SETTINGS = {hides_its_settings: {"message.max.bytes": 262_144}}  # of the broker behind the proxy

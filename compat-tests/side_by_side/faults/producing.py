@@ -153,6 +153,12 @@ def remembers_only_the_last_three_batches(call: Call) -> None:
         answer_produce(call, error_code=CODES["OUT_OF_ORDER_SEQUENCE_NUMBER"], base_offset=-1)
 
 
+@fault("arrives very late", "produce", "A request that was delayed on an old connection duplicates its records.")
+def stores_old_batches_again(call: Call) -> None:
+    if max(_earlier_copies(call), default=0) >= 5:
+        _forget_producer(call)
+
+
 @fault("overtakes another", "produce", "A batch overtakes an earlier one that has failed and is retried.")
 def accepts_gaps_in_sequences(call: Call) -> None:
     if CODES["OUT_OF_ORDER_SEQUENCE_NUMBER"] in codes_in(call.response):

@@ -22,8 +22,6 @@ from harness.server_process import HOST, TIMEOUT_SECONDS, ServerProcess, reserve
 WITH_ALL_FEATURES = {**SETTINGS, "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS",
                      "log.initial.task.delay.ms": 0, "log.retention.check.interval.ms": 500, "log.cleaner.backoff.ms": 500}
 KFAKE = fetched.HERE / "go/kfake"
-TANSU_VERSION = "0.6.0"
-TANSU_BUILD_SECONDS = 7200  # some 500 crates
 MOCK = """import confluent_kafka, sys
 producer = confluent_kafka.Producer({"test.mock.num.brokers": 1})
 print(*(broker.port for broker in producer.list_topics().brokers.values()), confluent_kafka.libversion()[0], flush=True)
@@ -72,18 +70,6 @@ def _kfake() -> contextlib.AbstractContextManager[Running]:
     return _process(f"kfake {'-'.join(day)}", [str(place / "kfake"), str(port)], port)
 
 
-def _tansu() -> contextlib.AbstractContextManager[Running]:
-    fetched.needs("cargo", "cargo-web")
-    with fetched.folder(f"tansu-{TANSU_VERSION}") as (place, stale):
-        if stale:
-            fetched.run(["cargo", "install", "tansu", "--version", TANSU_VERSION, "--locked", "--debug", "--features", "dynostore", "--root", place],
-                        TANSU_BUILD_SECONDS, {"CARGO_PROFILE_DEV_DEBUG": "0"})
-    port = reserve_port()
-    url = f"tcp://{HOST}:{port}"
-    words = [str(place / "bin/tansu"), "broker", f"--listener-url={url}", f"--advertised-listener-url={url}", "--storage-engine=memory://tansu/"]
-    return _process(f"Tansu {TANSU_VERSION}", words, port)
-
-
 @contextlib.contextmanager
 def _librdkafka_mock() -> Iterator[Running]:
     """It lives inside a client, and ends when its standard input is closed."""
@@ -102,6 +88,5 @@ BROKERS: dict[str, Callable[[], contextlib.AbstractContextManager[Running]]] = {
     "braid": functools.partial(_product, f"Braid {__version__}", Braid(defaults={})),
     **{f"kafka-{version[:3]}": functools.partial(_product, f"Kafka {version}", Kafka(version)) for version in ("4.4.0", "4.2.0", "3.9.1")},
     "kfake": _kfake,
-    "tansu": _tansu,
     "librdkafka-mock": _librdkafka_mock,
 }

@@ -25,12 +25,13 @@ def generated(comparison: Mapping[str, Any]) -> str:
     def row(title: str, verdicts: list[str], kind: str, name: str) -> str:
         return _row([title, *(cell(column, verdict, kind, name) for column, verdict in enumerate(verdicts))])
 
-    versions, days = (", ".join(sorted({each[field][:10] for each in results})) for field in ("suite_version", "date"))
-    return "\n".join(["", f"Suite {versions}, run on {days}. The number after *fails* counts the failed scenarios.", "",
+    versions = ", ".join(sorted({each["suite_version"] for each in results}))
+    return "\n".join(["", f"Suite {versions}. The number after *fails* counts the failed scenarios.", "",
                       _row(["", *(each["label"] for each in results)]), _row(["---"] * (1 + len(results))),
+                      _row(["tested on", *(each["date"][:10] for each in results)]),
                       row("**core**", comparison["core"], "level", "core"),
                       *(row(f"core: {name}", verdicts, "feature", name) for name, verdicts in comparison["core_parts"].items()),
-                      *(row(name, verdicts, "feature", name) for name, verdicts in comparison["features"].items()), "", ""])
+                      *(row(name, verdicts, "feature", name) for name, verdicts in comparison["detailed_features"].items()), "", ""])
 
 
 def publish(comparison: Mapping[str, Any], page: pathlib.Path = PAGE) -> None:

@@ -18,7 +18,8 @@ SIZES = {CORE: {"records": 2}, FEATURES: {"ACLs": 1}}
 
 
 def run_of(label, findings=(), absence=""):
-    results = [*(Result(name, "records", level=CORE, findings=list(findings)) for name in "ab"), Result("c", "ACLs", level=FEATURES, absence=absence)]
+    results = [*(Result(name, "records", level=CORE, findings=list(findings)) for name in "ab"),
+               Result("c", "ACLs", level=FEATURES, absence=absence, is_effect_unseen=not absence)]
     return Run("host:9092", "braid-compat-0123abcd-", 1.0, results, [], SIZES, label, "2027-01-02T03:04:05Z")
 
 
@@ -30,14 +31,15 @@ class Page(unittest.TestCase):
             path.write_text(json.dumps(reports.as_json(run)))
         (folder / "page.md").write_text(f"before\n{page.BEGIN}old table\n{page.END}after\n")
         page.publish(Comparison(list(runs)).as_json(), folder / "page.md")
-        self.assertRegex(text := (folder / "page.md").read_text(), rf"\Abefore\n{page.BEGIN}\nSuite [\d.]+, run on 2027-01-02\.")
-        self.assertEqual(text[text.index("|"):], "|  | Good | Bad |\n| --- | --- | --- |\n| **core** | passes | **fails** (2) |\n"
-                         f"| core: records | passes | **fails** (2) |\n| ACLs | passes | not supported |\n\n{page.END}after\n")
+        self.assertRegex(text := (folder / "page.md").read_text(), rf"\Abefore\n{page.BEGIN}\nSuite [\d.]+\. ")
+        self.assertEqual(text[text.index("|"):], "|  | Good | Bad |\n| --- | --- | --- |\n| tested on | 2027-01-02 | 2027-01-02 |\n"
+                         "| **core** | passes | **fails** (2) |\n"
+                         f"| core: records | passes | **fails** (2) |\n| ACLs | effect not seen | not supported |\n\n{page.END}after\n")
 
     def test_the_published_table_has_every_feature(self):
         table = page.PAGE.read_text().split(page.BEGIN)[1].split(page.END)[0]
         titles = [line.split("|")[1].strip().removeprefix("core: ") for line in table.splitlines() if line.startswith("|")]
-        self.assertCountEqual(titles[3:], all_features(), "run ./dev conformance --publish")
+        self.assertCountEqual(titles[4:], all_features(), "run ./dev conformance --publish")
 
     def test_an_unknown_broker_is_a_usage_error(self):
         done = subprocess.run([sys.executable, "-B", "-m", "conformance", "braid", "other"], capture_output=True, text=True, timeout=60, check=False)

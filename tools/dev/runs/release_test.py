@@ -179,7 +179,7 @@ class Release(unittest.TestCase):
 class ThisProject(unittest.TestCase):
     # The versions of other software, and results that keep the version with which they were measured.
     OTHER_FILES = re.compile(r"(go\.mod|go\.sum|package-lock\.json|runs/(releases|results)\.tsv|runs/release_test\.py)$")
-    HISTORY = re.compile(r"(?i)\b(as|before|from|of|since|to|under|until) THIS_VERSION|(#|//|/\*) .*THIS_VERSION|TANSU_VERSION")
+    HISTORY = re.compile(r"(?i)\b(as|before|from|of|since|to|under|until) THIS_VERSION|(#|//|/\*) .*THIS_VERSION")
 
     def statements_of(self, version, path, text):
         """The lines with the version, other than sentences about that release."""

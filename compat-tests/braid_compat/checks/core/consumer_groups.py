@@ -7,9 +7,10 @@ from braid_compat.checks.core.samples import noise
 from braid_compat.checks.groups import REBALANCING, Group, Member, settle
 from braid_compat.checks.offsets import NO_OFFSET, commit, commit_body, expect_accepted, expect_committed
 from braid_compat.checks.scenario import Feature
-from braid_compat.checks.topics import create_topic
+from braid_compat.checks.topics import create_topic, require_deletion
 from braid_compat.client.routing import polls
 from braid_compat.protocol.codec import Fields
+from braid_compat.protocol.errors import values_of
 from braid_compat.results import CORE
 
 GROUPS = Feature("consumer groups", CORE)
@@ -19,6 +20,7 @@ STALE = ("ILLEGAL_GENERATION", "UNKNOWN_MEMBER_ID", REBALANCING)  # after each o
 SHORT_SESSION_MS = 6000  # the lowest that Kafka allows by default
 DEFAULT_SESSION_MS = 45_000  # of Kafka's consumer
 HEARTBEAT_SECONDS = 0.1
+UNREPORTED_LIMIT_BYTES = 280_000  # a quarter of it is still more than a length of 16 bits can express
 
 
 def settled_group(context: Context, member_count: int, topic: str | None = None) -> Group:
@@ -48,12 +50,24 @@ def follower_of(group: Group) -> Member:
     return next(each for each in group.members if not each.is_leader)
 
 
+def expect_shared_state(context: Context, group: str, nodes: list[int]) -> None:
+    """Each of these brokers must accept a commit of the group, and know that of the one before."""
+    require_deletion(context, "groups")
+    partition = create_topic(context), 0
+    topics = [{"name": partition[0], "partition_indexes": [0]}]
+    for offset, (writer, reader) in enumerate(zip(nodes, nodes[1:] + nodes[:1]), 1):
+        context.ok("offset_commit", node=writer, **commit_body(group, {partition: offset}))
+        fetched = context.ok("offset_fetch", node=reader, group_id=group, topics=topics, groups=[{"group_id": group, "topics": topics}])
+        context.expect(f"offset at coordinator {reader} after a commit at coordinator {writer}", list(values_of(fetched, "committed_offset")), [offset])
+
+
 @GROUPS.scenario("all brokers name the same coordinator", "Consumers cannot find their group, or its members end up on different brokers.")
 def coordinator(context: Context) -> None:
+    """Brokers that share the state of all groups may name different ones."""
     names = [context.name("group") for _ in range(3)]
 
     def agree() -> None:
-        found: dict[str, int] = {}
+        found: dict[str, set[int]] = {name: set() for name in names}
         for node in context.cluster.brokers:
             for _ in context.every_version("find_coordinator"):
                 for keys in [names] if context.client.version_of("find_coordinator") >= 4 else [[name] for name in names]:
@@ -63,7 +77,10 @@ def coordinator(context: Context) -> None:
                     for key, each in results.items():
                         context.require(each["node_id"] in context.cluster.brokers, "node_id", each["node_id"], "one of the brokers")
                         context.expect("address", (each["host"], each["port"]), context.cluster.address(each["node_id"]))
-                        context.expect("node_id", each["node_id"], found.setdefault(key, each["node_id"]))
+                        found[key].add(each["node_id"])
+        for name, nodes in found.items():
+            if len(nodes) > 1:
+                expect_shared_state(context, name, sorted(nodes))
 
     context.eventually(agree)
 
@@ -177,8 +194,9 @@ def heartbeats(context: Context) -> None:
 
 @GROUPS.scenario("a member can ask for a rebalance", "New subscriptions and partitions are never assigned, and cooperative rebalancing does not finish.")
 def rejoining(context: Context) -> None:
-    group = settled_group(context, 2)
-    for user_data in (b"", noise(200_000), b"owned partitions"):
+    """Kafka stores a group as one record, which has each member's metadata and assignment, and must fit into message.max.bytes."""
+    group, limit = settled_group(context, 2), int(context.cluster.topic_defaults.get("max.message.bytes") or UNREPORTED_LIMIT_BYTES)
+    for user_data in (b"", noise(min(200_000, limit // 4)), b"owned partitions"):
         follower = follower_of(group)
         follower.user_data = user_data
         follower.join()
@@ -270,7 +288,7 @@ def listing(context: Context) -> None:
     def expect_listed(expected: dict[str, str], states: tuple[str, ...] = ()) -> None:
         expect_stable(context, active.members)
         own = [each for each in context.ok("list_groups", states_filter=list(states))["groups"] if each["group_id"].startswith(context.prefix)]
-        context.expect("groups", sorted(each["group_id"] for each in own), sorted(expected))
+        context.expect("groups", {each["group_id"] for each in own}, set(expected))  # several brokers may list the same group
         for each in own:
             context.expect("group_state", each.get("group_state", expected[each["group_id"]]), expected[each["group_id"]])
             context.require(each["protocol_type"] in ("consumer", "consumer" if each["group_id"] == active.id else ""), "protocol_type",

@@ -7,7 +7,7 @@ import itertools
 import time
 
 from braid_compat.checks.context import Context, errors_in, lasting_errors_in
-from braid_compat.checks.core.fetch_session import SessionConsumer
+from braid_compat.checks.core.fetch_session import SESSION_VERSIONS, SessionConsumer
 from braid_compat.checks.core.samples import noise, usable_codecs
 from braid_compat.checks.partitions import (
     EARLIEST,
@@ -181,7 +181,7 @@ def response_order(context: Context) -> None:
 def sessions(context: Context) -> None:
     first, second, third = partitions = create_partitions(context, 3)
     ends = dict.fromkeys(partitions, 0)
-    for _ in context.every_version("fetch", lowest={"fetch": 7}):
+    for _ in context.every_version("fetch", lowest=SESSION_VERSIONS):
         consumer = SessionConsumer(context, ends)
         consumer.expect({})
         for targets in ([first], [second], [first, third]):
@@ -252,6 +252,11 @@ def leader_epochs(context: Context) -> None:
 def epoch_end(context: Context) -> None:
     partition, written = filled_partition(context)
     epoch = decode_batches(fetch(context, partition, len(written) - 1)["records"])[-1].leader_epoch
+    expect_valid_position(context, partition, epoch, len(written))
+
+
+def expect_valid_position(context: Context, partition: Partition, epoch: int, end: int) -> None:
+    """`epoch` is that of the last record before `end`, which is the end of the topic's only partition."""
     current = describe_topic(context, partition[0])["partitions"][0].get("leader_epoch", -1)
     if min(epoch, current) < 0:
         context.leave_out("the broker reports no leader epochs")
@@ -259,4 +264,4 @@ def epoch_end(context: Context) -> None:
     topics = [{"topic": partition[0], "partitions": [{"partition": 0, "current_leader_epoch": current, "leader_epoch": epoch}]}]
     for _ in context.every_version("offset_for_leader_epoch"):
         found = partitions_of("offset_for_leader_epoch", context.ok("offset_for_leader_epoch", replica_id=-1, topics=topics))[partition]
-        context.expect("leader_epoch and end_offset", (found["leader_epoch"], found["end_offset"]), (epoch, len(written)))
+        context.expect("leader_epoch and end_offset", (found["leader_epoch"], found["end_offset"]), (epoch, end))

@@ -111,6 +111,18 @@ def in_flight(context: Context) -> None:
     log.verify()
 
 
+@IDEMPOTENCE.scenario("a batch that arrives very late is not stored again", "A request that was delayed on an old connection duplicates its records.")
+def late_duplicate(context: Context) -> None:
+    log, producer = Log(context), Producer(context)
+    history = [producer.batch(log, some_records(2)) for _ in range(3 * IN_FLIGHT)]
+    for sent in history:
+        log.expect_stored(sent)
+    for sent in history[:2]:  # its producer no longer waits for the response, which may therefore be any
+        produce(context, log.partition, sent.data, connection="delayed")
+    log.expect_stored(producer.batch(log, some_records(1)))
+    log.verify()
+
+
 @IDEMPOTENCE.scenario("a batch that overtakes another is refused", "Records are reordered or lost when an earlier request has to be retried.")
 def gaps(context: Context) -> None:
     log, producer = Log(context), Producer(context)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from braid_compat.checks.context import Context, errors_in
-from braid_compat.checks.partitions import expect_log, some_records, write
+from braid_compat.checks.partitions import LATEST, expect_log, some_records, write
 from braid_compat.checks.scenario import Feature
 from braid_compat.checks.topics import create_topic, create_whole_topic, describe_topic
 from braid_compat.client.discovery import SOFTWARE
@@ -28,7 +28,8 @@ def partition_counts(context: Context, *counts: int) -> dict[str, int]:
 
 
 def expect_topic(context: Context, described: Fields, partition_count: int) -> None:
-    """Compares it with the newest version of Metadata, which the other scenarios rely on. A leader may move between the two requests."""
+    """Compares it with the newest version of Metadata, which the other scenarios rely on.
+    Each response may name other leaders, as those of a broker without local state do, but each leader must serve its partition."""
     with context.in_versions({"metadata": context.cluster.shared_versions("metadata")[-1]}):
         last, newest = context.last, describe_topic(context, described["name"])
     context.last = last
@@ -38,10 +39,15 @@ def expect_topic(context: Context, described: Fields, partition_count: int) -> N
     context.expect("partitions", sorted(each["partition_index"] for each in described["partitions"]), list(range(partition_count)))
     reference = {each["partition_index"]: each for each in newest["partitions"]}
     for each in described["partitions"]:
-        for field in ("error_code", "leader_id", "leader_epoch"):
-            context.expect(field, each.get(field, reference[each["partition_index"]].get(field)), reference[each["partition_index"]].get(field))
+        context.last, other = last, reference[each["partition_index"]]
+        context.expect("error_code", each["error_code"], other["error_code"])
+        context.require(each["leader_id"] in context.cluster.brokers, "leader_id", each["leader_id"], "one of the brokers")
         for field in ("replica_nodes", "isr_nodes"):
             context.require(each["leader_id"] in each[field], field, each[field], "a list that includes the leader")
+        if any(each.get(field, other.get(field)) != other.get(field) for field in ("leader_id", "leader_epoch")):
+            asked = {"partition_index": each["partition_index"], "timestamp": LATEST, "current_leader_epoch": each.get("leader_epoch", -1)}
+            context.ok("list_offsets", node=each["leader_id"], replica_id=-1, topics=[{"name": described["name"], "partitions": [asked]}],
+                       timeout_ms=context.timeout_ms)
 
 
 @METADATA.scenario("every broker lists the versions that clients need", "Clients cannot connect, or choose versions that the broker does not serve.")

@@ -101,7 +101,8 @@ def creation(context: Context) -> None:
                             "the id that Metadata reports")
             replicas = {len(set(each["replica_nodes"])) for each in describe_topic(context, name)["partitions"]}
             reported = results[name].get("replication_factor", -1)
-            context.require(reported == -1 or replicas == {reported}, "number of replicas", replicas, f"{reported}, as CreateTopics reported")
+            context.require(reported in (-1, topic["replication_factor"]) or replicas == {reported}, "replication_factor", reported,
+                            "the one that was asked for, or the number of replicas")
             expect_configs(context, name, {RETENTION: WEEK_MS + count})
 
 

@@ -35,7 +35,7 @@ def seconds_to_wait(context: Context, interval_key: str) -> float:
     interval_ms = int(context.cluster.facts.get(interval_key) or -1)
     if 0 <= interval_ms <= (DISPOSABLE_INTERVAL_MS_MAX if context.cluster.is_disposable else INTERVAL_MS_MAX):
         return START_SECONDS + 2 * interval_ms / 1000 + context.cluster.timeout
-    context.leave_out(f"the removal of records was not awaited, because {interval_key} is {interval_ms if interval_ms >= 0 else 'not reported'}")
+    context.leave_out_effect(f"the removal of records was not awaited, because {interval_key} is {interval_ms if interval_ms >= 0 else 'not reported'}")
     return 0
 
 

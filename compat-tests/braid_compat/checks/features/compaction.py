@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from braid_compat.checks.context import Context, NotSupported
+from braid_compat.checks.context import Context, SwitchedOff
 from braid_compat.checks.core.samples import DAY_MS
+from braid_compat.checks.features import transactions
 from braid_compat.checks.features.cleaning import ROLL_SECONDS, SEGMENT_MS, await_removal, create_offered_topic, probe_settings, seconds_to_wait
 from braid_compat.checks.features.settings import change_settings, expect_settings
+from braid_compat.checks.features.transactional_producer import Producer, newest_versions
 from braid_compat.checks.partitions import Partition, expect_log, expect_records, list_offset, read, some_records, write
 from braid_compat.checks.scenario import Feature
 from braid_compat.checks.topics import create_topic
@@ -22,7 +24,7 @@ ROUNDS = 4
 
 def probe(context: Context) -> None:
     if context.cluster.facts.get("log.cleaner.enable") == "false":
-        raise NotSupported("log.cleaner.enable is false")
+        raise SwitchedOff("log.cleaner.enable is false")
     probe_settings(context, COMPACT)
 
 
@@ -78,6 +80,31 @@ def latest_values(context: Context) -> None:
         count_outdated(context, partition, written)
     if seconds := seconds_to_wait(context, "log.cleaner.backoff.ms"):
         expect_removal(context, seconds)
+
+
+@COMPACTION.scenario("compaction that is switched on later ignores aborted values",
+                     "A changed cleanup.policy has no effect, or a table loses a committed value to an aborted one.",
+                     optional_apis=("describe_configs", "incremental_alter_configs", "add_partitions_to_txn", "end_txn"))
+def aborted_values(context: Context) -> None:
+    if not (seconds := seconds_to_wait(context, "log.cleaner.backoff.ms")):
+        return
+    transactions.probe(context)
+    partition = create_topic(context, configs=EAGER | {"cleanup.policy": "delete"}), 0
+    with context.set_up("writing in transactions"):
+        producer = Producer(context, context.name("producer"), newest_versions(context)[-1])
+        outdated, kept = producer.write(partition, content=[Record(b"key", b"outdated"), Record(b"key", b"committed")])[partition]
+        producer.commit()
+        producer.write(partition, content=[Record(b"key", b"aborted")])
+        producer.abort()
+    change_settings(context, TOPIC, partition[0], COMPACT)
+
+    def remaining() -> int:
+        end = write(context, partition, some_records(1))[0].offset + 1
+        records = [each for each in read(context, partition, 0, end, committed=True) if each.key == kept.key]
+        expect_records(context, [each for each in records if each != outdated], [kept])
+        return len(records) - 1
+
+    await_removal(context, seconds, "outdated records", remaining)
 
 
 @COMPACTION.scenario("the settings of compaction are kept", "A topic that should be compacted is not, or loses its records to retention.",

@@ -129,18 +129,18 @@ def expect_listed_and_deleted(members: Sequence[Member], group_type: str) -> Non
     """The group must be listed with its type, and can be deleted only after its members have left."""
     context, group = members[0].context, members[0].group
 
-    def expect_listed(count: int) -> None:
+    def expect_listed(types: set[str]) -> None:
+        """Several brokers may list the same group."""
         listed = context.ok("list_groups", types_filter=[group_type])["groups"]
-        context.expect("types of the listed group", [each.get("group_type", group_type).lower() for each in listed if each["group_id"] == group],
-                       [group_type] * count)
+        context.expect("types of the listed group", {each.get("group_type", group_type).lower() for each in listed if each["group_id"] == group}, types)
 
-    context.eventually(lambda: expect_listed(1))
+    context.eventually(lambda: expect_listed({group_type}))
     context.expect_error(context.call("delete_groups", groups_names=[group]), "NON_EMPTY_GROUP")
     for member in members:
         member.leave()
     errors = errors_in(context.call("delete_groups", groups_names=[group]))
     context.require(errors in ([], ["GROUP_ID_NOT_FOUND"]), "errors", errors, "none, unless the group has gone with its last member")
-    context.eventually(lambda: expect_listed(0))
+    context.eventually(lambda: expect_listed(set()))
 
 
 def expect_fenced_commits(old: Member, old_epoch: int, new: Member, partition: Partition) -> None:

@@ -87,4 +87,4 @@ def administration(context: Context) -> None:
     if context.cluster.is_disposable:
         expect_throttling(context)
     else:
-        context.leave_out("throttling needs --disposable-cluster, because a quota of the user would override that of the client id")
+        context.leave_out_effect("throttling needs --disposable-cluster, because a quota of the user would override that of the client id")

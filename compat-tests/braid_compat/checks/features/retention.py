@@ -5,15 +5,15 @@ from __future__ import annotations
 import secrets
 
 from braid_compat.checks.context import Context
+from braid_compat.checks.core.idempotence import Log, Producer
 from braid_compat.checks.features.cleaning import ROLL_SECONDS, SEGMENT_MS, await_removal, probe_settings, seconds_to_wait
 from braid_compat.checks.features.offers import offered
 from braid_compat.checks.features.settings import change_settings, expect_settings
-from braid_compat.checks.partitions import EARLIEST, LATEST, Partition, by_topic, expect_log, fetch_body, list_offset, some_records, write
+from braid_compat.checks.partitions import EARLIEST, LATEST, Partition, delete_records, expect_log, fetch_body, list_offset, some_records, write
 from braid_compat.checks.scenario import Feature
 from braid_compat.checks.topics import create_partitions, create_topic
 from braid_compat.client.guard import TOPIC
 from braid_compat.client.topics import partitions_of
-from braid_compat.protocol.codec import Fields
 from braid_compat.protocol.records import Record
 from braid_compat.results import FEATURES
 
@@ -22,17 +22,12 @@ SEGMENTS, SEGMENT_BYTES = 4, 10_000
 GENEROUS = {"retention.ms": HOUR_MS, "retention.bytes": 1 << 33}
 
 
-def try_delete(context: Context, offsets: dict[Partition, int]) -> Fields:
-    topics = [{"name": name, "partitions": [{"partition_index": index, "offset": offset} for index, offset in own]} for name, own in by_topic(offsets).items()]
-    return context.call("delete_records", topics=topics, timeout_ms=context.timeout_ms)
-
-
 def probe_retention(context: Context) -> None:
     probe_settings(context, {"retention.ms": HOUR_MS})
 
 
 def probe_deletion(context: Context) -> None:
-    offered(context, try_delete(context, {(create_topic(context), 0): 0}))
+    offered(context, delete_records(context, {(create_topic(context), 0): 0}))
 
 
 RETENTION = Feature("retention", FEATURES, ("create_topics",), probe_retention)
@@ -83,6 +78,24 @@ def removal(context: Context) -> None:
     expect_log(context, partition, written)
 
 
+@RETENTION.scenario("a shortened retention applies to old records and spares their producer",
+                    "A lowered retention.ms frees no space, or an idempotent producer fails after its records have expired.",
+                    optional_apis=("describe_configs", "incremental_alter_configs"))
+def shortening(context: Context) -> None:
+    if not (seconds := seconds_to_wait(context, "log.retention.check.interval.ms")):
+        return
+    log, producer, other = Log(context, (create_topic(context, configs={**GENEROUS, "segment.ms": SEGMENT_MS}), 0)), Producer(context), Producer(context)
+    log.expect_stored(producer.batch(log, some_records(2)))
+    context.pause(ROLL_SECONDS)
+    log.expect_stored(other.batch(log, some_records(1)))
+    change_settings(context, TOPIC, log.partition[0], {"retention.ms": SHORT_MS})
+    await_removal(context, seconds, "expired records", lambda: max(2 - list_offset(context, log.partition, EARLIEST)["offset"], 0))
+    change_settings(context, TOPIC, log.partition[0], GENEROUS)
+    found = list_offset(context, log.partition, log.records[0].timestamp)["offset"]
+    context.require(found == -1 or found >= 2, "offset for the time of an expired record", found, "none that has expired")
+    log.expect_stored(producer.batch(log, some_records(1)))
+
+
 @RETENTION.scenario("the settings of retention are kept", "A topic keeps its records for another time than was asked for.",
                     optional_apis=("describe_configs", "incremental_alter_configs"))
 def settings(context: Context) -> None:
@@ -99,13 +112,14 @@ def deletion(context: Context) -> None:
         *partitions, spared = create_partitions(context, 3)
         written = {partition: write(context, partition, some_records(3)) + write(context, partition, some_records(3)) for partition in (*partitions, spared)}
         starts = dict(zip(partitions, (3, 4)))  # between two batches, and inside one
-        results = partitions_of("delete_records", try_delete(context, starts))
+        results = partitions_of("delete_records", delete_records(context, starts))
         context.expect("errors and low watermarks", {key: (each["error_code"], each["low_watermark"]) for key, each in results.items()},
                        {partition: (0, start) for partition, start in starts.items()})
-        context.expect_error(try_delete(context, {spared: 7}), "OFFSET_OUT_OF_RANGE")
+        context.expect_error(delete_records(context, {spared: 7}), "OFFSET_OUT_OF_RANGE")
         for partition, start in {**starts, spared: 0}.items():
             expect_start(context, partition, start)
             expect_log(context, partition, written[partition][start:])
-        context.expect("low watermark after deleting all", partitions_of("delete_records", try_delete(context, {spared: LATEST}))[spared]["low_watermark"], 6)
+        emptied = partitions_of("delete_records", delete_records(context, {spared: LATEST}))[spared]
+        context.expect("low watermark after deleting all", emptied["low_watermark"], 6)
         expect_start(context, spared, 6)
         expect_log(context, spared, expect_offsets_continue(context, spared, 6))

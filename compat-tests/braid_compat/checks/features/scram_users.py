@@ -63,7 +63,7 @@ def logs_in_with_scram(context: Context) -> bool:
     """Only then can a scenario log in as a user of its own."""
     if context.cluster.security.mechanism in SCRAM_MECHANISMS and context.cluster.shared_versions(ALTER):
         return True
-    context.leave_out("logging in as a user of the run needs a listener with SCRAM")
+    context.leave_out_effect("logging in as a user of the run needs a listener with SCRAM")
     return False
 
 

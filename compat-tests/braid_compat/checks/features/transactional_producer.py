@@ -22,6 +22,10 @@ FIRST_PROTOCOL = {"produce": range(3, 12), "end_txn": range(5), "txn_offset_comm
                   "add_offsets_to_txn": range(5), "init_producer_id": range(6)}
 
 
+def usual_timeout_ms(context: Context) -> int:
+    return min(TIMEOUT_MS, int(context.cluster.facts.get("transaction.max.timeout.ms") or TIMEOUT_MS))
+
+
 def _protocols(context: Context) -> Iterator[dict[str, list[int]]]:
     """The versions of each API, for each protocol that the broker offers. A client without KIP-890 uses the first one on every broker."""
     shared = context.cluster.shared_versions
@@ -46,8 +50,8 @@ def all_versions(context: Context) -> Iterator[Versions]:
 class Producer:
     """One instance, which fences earlier ones with its transactional id. The methods that begin with `try_` return a response that may have errors."""
 
-    def __init__(self, context: Context, transactional_id: str, versions: Versions, timeout_ms: int = TIMEOUT_MS) -> None:
-        self.context, self.transactional_id, self._versions, self._timeout_ms = context, transactional_id, versions, timeout_ms
+    def __init__(self, context: Context, transactional_id: str, versions: Versions, timeout_ms: int = 0) -> None:
+        self.context, self.transactional_id, self._versions, self._timeout_ms = context, transactional_id, versions, timeout_ms or usual_timeout_ms(context)
         self._adds_partitions = versions.get("end_txn", 0) < SECOND_PROTOCOL["end_txn"]
         self.id, self.epoch = -1, -1
         self._sequences: dict[Partition, int] = {}

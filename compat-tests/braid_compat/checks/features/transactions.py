@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from braid_compat.checks.context import Context, errors_in
 from braid_compat.checks.core.samples import noise, of_every_shape, usable_codecs
 from braid_compat.checks.features.offers import offered
-from braid_compat.checks.features.transactional_producer import TIMEOUT_MS, Producer, all_versions, newest_versions
+from braid_compat.checks.features.transactional_producer import TIMEOUT_MS, Producer, all_versions, newest_versions, usual_timeout_ms
 from braid_compat.checks.partitions import LATEST, Partition, consumed, expect_records, fetch_body, list_offset, read, some_records, write
 from braid_compat.checks.scenario import Feature
 from braid_compat.checks.topics import create_topic
@@ -26,7 +26,7 @@ EPOCH_BUMP_VERSION = 3  # of InitProducerId
 
 
 def probe(context: Context) -> None:
-    offered(context, context.call("init_producer_id", transactional_id=context.name("producer"), transaction_timeout_ms=TIMEOUT_MS))
+    offered(context, context.call("init_producer_id", transactional_id=context.name("producer"), transaction_timeout_ms=usual_timeout_ms(context)))
 
 
 TRANSACTIONS = Feature("transactions", FEATURES, ("end_txn", "add_partitions_to_txn"), probe)
@@ -222,11 +222,18 @@ def fencing(context: Context) -> None:
     history.verify()
 
 
-@TRANSACTIONS.scenario("an abandoned transaction is aborted after its timeout", "A producer that crashes blocks read_committed consumers for ever.")
-def expiry(context: Context) -> None:
+def expiry_seconds(context: Context) -> float:
+    """The time in which a transaction with the short timeout must be aborted. It is 0, and the report says why, if that may take too long."""
     interval_ms = int(context.cluster.facts.get("transaction.abort.timed.out.transaction.cleanup.interval.ms") or USUAL_EXPIRY_INTERVAL_MS)
     if interval_ms > USUAL_EXPIRY_INTERVAL_MS:
         context.leave_out(f"the broker looks for expired transactions only every {interval_ms} ms")
+        return 0
+    return (SHORT_TIMEOUT_MS + interval_ms) / 1000 + context.cluster.timeout
+
+
+@TRANSACTIONS.scenario("an abandoned transaction is aborted after its timeout", "A producer that crashes blocks read_committed consumers for ever.")
+def expiry(context: Context) -> None:
+    if not (seconds := expiry_seconds(context)):
         return
     partition = create_topic(context), 0
     producer, begin = Producer(context, context.name("producer"), newest_versions(context)[-1], SHORT_TIMEOUT_MS), time.monotonic()
@@ -236,8 +243,7 @@ def expiry(context: Context) -> None:
         return
     context.expect("errors", errors, [])
     after = write(context, partition, some_records(1))
-    context.eventually(lambda: expect_records(context, read(context, partition, committed=True), after),
-                       (SHORT_TIMEOUT_MS + interval_ms) / 1000 + context.cluster.timeout)
+    context.eventually(lambda: expect_records(context, read(context, partition, committed=True), after), seconds)
     context.expect_error(producer.try_end(committed=True), *FENCED)
 
 
@@ -254,7 +260,7 @@ def descriptions(context: Context) -> None:
         states = ("Ongoing",) if is_open else ("CompleteCommit", "Empty")
         context.require(described["transaction_state"] in states, "transaction_state", described["transaction_state"], " or ".join(states))
         context.expect("transaction", [described[key] for key in ("producer_id", "producer_epoch", "transaction_timeout_ms")],
-                       [producer.id, producer.epoch, TIMEOUT_MS])
+                       [producer.id, producer.epoch, usual_timeout_ms(context)])
         if is_open:
             context.expect("partitions of the transaction", described["topics"], [{"topic": topic, "partitions": [index]}])
         for _ in context.every_version("list_transactions"):
