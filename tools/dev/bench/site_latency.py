@@ -20,6 +20,11 @@ These run only if they are named, on one Braid broker with --partitions. The fir
   groups        the same with a group of eight Java consumers, and then with one of eight librdkafka consumers
   plateau       one round of --plateau-seconds in steady retention; it fails unless memory, inodes and disk space level off
 
+These also run only if they are named, on Braid with a topic for each tenant:
+
+  tenants       --tenants topics on one broker, with skewed traffic, three retentions, compaction, groups, scrapes, new topics and an erasure
+  failover      three brokers with --failover-tenants topics, whose controller is killed
+
 It needs root and FUSE. A figure is bold if the client waits more than two disk latencies longer than on Kafka.
 """
 
@@ -28,7 +33,7 @@ import contextlib
 import dataclasses
 from collections.abc import Callable, Iterator
 
-from bench import arguments, cluster_events, method, site_cases, site_plateau, site_replay, site_retention
+from bench import arguments, cluster_events, method, site_cases, site_plateau, site_replay, site_retention, site_tenants
 from bench.deployment import Deployment, Volumes
 from bench.lab import Run
 from bench.processes import MIB, output_of
@@ -38,7 +43,8 @@ from harness import http_pages
 from volume.limits import CLOUD, default_gib, parse_gib, parse_model
 
 SMOKE = ("--latencies 0.7 --site-topics 2 --site-rate 200 --many-partitions 24 --commits 20 --seconds 0.5 --warm-up 0.25 --partitions 24 --backlog-mib 2 "
-         "--backlog-rate 2000 --steady-seconds 0.5 --plateau-seconds 6 --plateau-retention 1")
+         "--backlog-rate 2000 --steady-seconds 0.5 --plateau-seconds 6 --plateau-retention 1 --tenants 300 "
+         "--tenant-seconds 2 --failover-tenants 30")
 KAFKA = "Kafka"
 WARM_UP_TURN_SECONDS = 1
 TOUCHED_MIB_PER_BROKER = 512  # about what a volume takes in one turn
@@ -82,7 +88,7 @@ def latencies(text: str) -> list[float]:
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
-    arguments.add_names(parser, "--cases", [*CASES, "retention", *site_replay.READERS, "plateau"], CASES)
+    arguments.add_names(parser, "--cases", [*CASES, "retention", *site_replay.READERS, "plateau", *site_tenants.CASES], CASES)
     arguments.add(parser, "--latencies", latencies, "0.7,2.5", "of the volumes, in ms")
     arguments.add(parser, "--brokers", arguments.counts, "1,3", "cluster sizes; every broker has a volume and a replica of each partition")
     arguments.add(parser, "--site-rate", arguments.count, 5000, "records per second")
@@ -95,13 +101,16 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     arguments.add(parser, "--warm-up", arguments.non_negative, 0.5, "seconds before each measurement; some clients get a multiple")
     parser.add_argument("--partitions", type=arguments.counts, help=f"partition counts for replay and groups (default: {site_replay.PARTITIONS}), "
                         f"and for plateau (default: {site_plateau.PARTITIONS})")
-    arguments.add(parser, "--volume-gib", parse_gib, default_gib(), "for those three cases; every block that was ever written takes memory")
+    arguments.add(parser, "--volume-gib", parse_gib, default_gib(), "for those three cases and the tenants; every block that was ever written takes memory")
     arguments.add(parser, "--backlog-mib", arguments.count, 1024, "for replay and groups")
     arguments.add(parser, "--backlog-rate", arguments.count, 24_000, "records per second at which that backlog is written")
     arguments.add(parser, "--steady-seconds", arguments.positive, 10, "of writes without a consumer before each read of the backlog")
     arguments.add(parser, "--catch-up-seconds", arguments.positive, 120, "after which a reader that has not read the backlog fails")
     arguments.add(parser, "--plateau-seconds", arguments.positive, 3600, "the duration of the case plateau")
     arguments.add(parser, "--plateau-retention", arguments.positive, 600, "its retention in seconds")
+    arguments.add(parser, "--tenants", arguments.count, 100_000, "topics for the case tenants")
+    arguments.add(parser, "--tenant-seconds", arguments.positive, 60, "of its steady traffic; its shortest retention is half of that")
+    arguments.add(parser, "--failover-tenants", arguments.count, 30_000, "topics for the case failover")
     arguments.add_baseline(parser)
     parser.set_defaults(volume=CLOUD)
 
@@ -111,6 +120,8 @@ def download(options: argparse.Namespace) -> None:
     if set(options.cases) & {*CASES, *site_replay.READERS}:
         franz_go()
         librdkafka("plain")
+    if "tenants" in options.cases:
+        franz_go()
     if set(options.cases) & {"java", "groups"}:
         java()
 
@@ -208,6 +219,7 @@ def measure(run: Run) -> None:
         site_replay.measure(run, programs_of(options))
     if "plateau" in options.cases:
         site_plateau.measure(run, programs_of(options))
+    site_tenants.measure(run, programs_of(options))
     if not set(options.cases) & set(CASES):
         return
     if not options.no_kafka:

@@ -100,6 +100,14 @@ class Smoke(unittest.TestCase):
         self.assertEqual(list(output["until 6 s, peaks of the plateau of Braid with 24 partitions on 1 GiB"]),
                          ["anonymous memory, MiB", "inodes", "disk space, MiB"])
 
+    @unittest.skipIf(missing_requirement(), missing_requirement())
+    def test_json_of_the_tenants(self):
+        self.require_producers()
+        output = self.output_of("site --cases tenants,failover --volume-gib 1 --no-kafka")
+        for row in ("steady: write p99, ms", "erasure: write p99, ms", "erasure: time, s", "peak anonymous memory, MiB", "idle: CPU, % of a core"):
+            self.assertGreater(min(output[f"{row}, 300 tenants at 0.7 ms"]["Braid"]), 0)
+        self.assertGreater(min(output["until every topic has taken a write, s, failover of 30 tenants at 0.7 ms"]["Braid"]), 0)
+
     def test_a_plateau_may_have_a_sawtooth_but_no_trend(self):
         rows = [{"sawtooth": 1000 + 300 * (number % 3), "leak": 1000 + 20 * number, "few": number} for number in range(12)]
         self.assertEqual(site_plateau.still_growing(rows, dict.fromkeys(rows[0], 10)), ["leak from 1,140 to 1,220"])

@@ -3,6 +3,7 @@
 // usage: franzsite SERVERS RECORDS_PER_SECOND TOPIC...
 //
 //	franzsite read SERVERS TOPIC... (see reader.go)
+//	franzsite SERVERS RECORDS_PER_SECOND --tenants PREFIX COUNT (see tenants.go)
 //
 // Each line of standard input ends a phase and names it. After the end of the input, the program waits for all
 // acknowledgements and prints JSON. A record belongs to the phase in which it was due, and its latency counts from then.
@@ -51,6 +52,19 @@ type site struct {
 // checksumTerm is a record's part of a sum that does not depend on the order of the records.
 func checksumTerm(dueNanos, number uint64) uint64 { return dueNanos * (number + 1) }
 
+// due returns when the record of this number is scheduled, counted from the beginning.
+func (s *site) due(number int) time.Duration {
+	return time.Duration(number) * time.Second / time.Duration(s.rate)
+}
+
+// acknowledge records a latency. The caller holds the mutex.
+func (s *site) acknowledge(due time.Duration) {
+	s.samples = append(s.samples, sample{due, time.Since(s.began) - due})
+	if len(s.samples) == 1 {
+		log.Print("the first record is acknowledged")
+	}
+}
+
 // produce sends every fourth record of the schedule, and ends the program if one fails.
 func (s *site) produce(first int) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(s.servers...), kgo.ProducerLinger(linger), kgo.ProducerBatchCompression(kgo.NoCompression()),
@@ -61,7 +75,7 @@ func (s *site) produce(first int) {
 	defer client.Close()
 	random := rand.New(rand.NewPCG(uint64(first), 0))
 	for number := first; ; number += producers {
-		due := time.Duration(number) * time.Second / time.Duration(s.rate)
+		due := s.due(number)
 		if int64(due) >= s.end.Load() {
 			break
 		}
@@ -78,11 +92,8 @@ func (s *site) produce(first int) {
 			}
 			s.mutex.Lock()
 			defer s.mutex.Unlock()
-			s.samples = append(s.samples, sample{due, time.Since(s.began) - due})
+			s.acknowledge(due)
 			s.checksum += checksumTerm(dueNanos, uint64(number))
-			if len(s.samples) == 1 {
-				log.Print("the first record is acknowledged")
-			}
 		})
 	}
 	if err := client.Flush(context.Background()); err != nil {
@@ -119,9 +130,17 @@ func main() {
 	}
 	load := &site{servers: strings.Split(os.Args[1], ","), topics: os.Args[3:], rate: rate, began: time.Now()}
 	load.end.Store(math.MaxInt64)
+	produce := load.produce
+	if os.Args[3] == "--tenants" {
+		count, err := strconv.ParseUint(os.Args[len(os.Args)-1], 10, 64)
+		if len(os.Args) != 6 || err != nil || count < 1 {
+			log.Fatal("--tenants needs a prefix and a positive number of topics")
+		}
+		produce = tenants{load, os.Args[4], count}.produce
+	}
 	var running sync.WaitGroup
 	for first := range producers {
-		running.Go(func() { load.produce(first) })
+		running.Go(func() { produce(first) })
 	}
 
 	names, bounds, lines := []string{}, []time.Duration{0}, bufio.NewScanner(os.Stdin)
