@@ -197,7 +197,7 @@ TEST_F(AutomaticRelocation, SlicesOfOneReadEndNearEachOtherInTheLog) {
   for (int topic = 0; ReadPlan & plan : plans)
     plan = world.store->plan_read(world.id(topic++), {Offset{0}, Offset{50}, 20'000}).value();
   EXPECT_EQ(world.store->read_many(plans, {.bytes_left = 1 << 20})[0]->batches.size(), 20U);
-  const ReadResults aligned = world.store->read_many(plans, {.bytes_left = 1 << 20, .aligns_slices = true});
+  const ReadResults aligned = world.store->read_many(plans, {.bytes_left = 1 << 20, .ends_together = true});
   EXPECT_EQ(aligned[0]->batches.size(), 11U) << "this partition gets half as many records as the others";
   EXPECT_EQ(aligned[1]->batches.size(), 20U);
 }
@@ -210,7 +210,7 @@ TEST_F(AutomaticRelocation, AReadOfBothPlacesSpendsItsBudgetInRequestOrder) {
   std::vector<ReadPlan> plans(kTopics);
   for (int topic = 0; ReadPlan & plan : plans)
     plan = world.store->plan_read(world.id(topic++), {Offset{0}, Offset{9}, 10'000}).value();
-  const ReadResults results = world.store->read_many(plans, {.bytes_left = 44'500, .aligns_slices = true});
+  const ReadResults results = world.store->read_many(plans, {.bytes_left = 44'500, .ends_together = true});
   for (int topic = 0; const Result<ReadBatches>& result : results) {
     EXPECT_EQ(world.decode(*result), topic < 5 ? world.appended[topic] : RecordsByOffset{}) << topic;
     ++topic;
