@@ -4,7 +4,7 @@
 // - It responds at once if min_bytes are available, if the response is full, or if a partition has an error, a
 //   diverging epoch or a preferred read replica. Otherwise it waits until one of these holds or max_wait_ms has passed.
 // - Bytes count towards min_bytes up to the high watermark. A partition that has more than partition_max_bytes counts
-//   with that limit.
+//   with that limit. A pass that the broker has shortened below min_bytes is repeated in full.
 // - In version 10 without a session, a fetch of one partition does not count batches that have no records.
 // - It stops waiting within kFetchClientLookMs when the client closes its sending side.
 // - A client that has exceeded its quota gets an empty response with a throttle time, and no new session.

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -118,6 +119,51 @@ TEST_P(FetchInLogOrder, APartitionInTheBacklogReportsAnErrorAtOnce) {
   asking_.partitions.push_back({.partition = waiting, .offset = 99});
   poll();
   EXPECT_EQ(answered_.partitions.at(waiting).error, ErrorCode::kOffsetOutOfRange);
+}
+
+// Both topics have 32 partitions of 20 batches, beside 70 MiB of another topic. Those of "even" are spread over the
+// log. Those of "late" have one batch at its start and the rest at its end, so the estimates of their sizes are wrong.
+TEST(FetchOfQuietPartitions, KeepsToMinBytes) {
+  constexpr std::int32_t kQuiet = 32;
+  constexpr int kBatches = 20;
+  MemoryVolumes volumes;
+  TestNode node({{"log.dirs", "/a"}, {"commitlog.relocate", "space"}, {"commitlog.tail.bytes", "1048576"}}, volumes);
+  for (const char* topic : {"even", "late", "busy"}) create_topic(node, topic, kQuiet);
+  const protocol::Bytes small = batch_of_values({std::string(1000, 'q')});
+  const protocol::Bytes large = batch_of_values({std::string(256 << 10, 'x')});
+  const auto write = [&](const char* topic, const protocol::Bytes& batch, std::int32_t partitions) {
+    for (std::int32_t partition = 0; partition < partitions; ++partition)
+      ASSERT_EQ(produce(node, batch, {.topic = topic, .partition = partition}).error, ErrorCode::kNone);
+  };
+  write("late", small, kQuiet);
+  for (int round = 0; round < kBatches; ++round) {
+    write("even", small, kQuiet);
+    write("busy", large, 14);
+  }
+  for (int round = 1; round < kBatches; ++round) write("late", small, kQuiet);
+  write("busy", large, 8);
+
+  const auto all_bytes = static_cast<std::int32_t>(small.size()) * kQuiet * kBatches;
+  struct Case {
+    const char* topic;
+    std::int32_t bytes_min;
+    std::int32_t wait_ms;  // a fetch that waits for ten minutes fails the test by timeout
+  };
+  for (const Case& each : {Case{"even", all_bytes, 600'000}, Case{"late", 100'000, 600'000},
+                           Case{"late", all_bytes, 600'000}, Case{"late", all_bytes + 1, 50}}) {
+    for (const std::int32_t session_epoch : {0, -1}) {
+      Asking asking{.session_epoch = session_epoch, .wait_ms = each.wait_ms, .bytes_min = each.bytes_min};
+      for (std::int32_t partition = 0; partition < kQuiet; ++partition)
+        asking.partitions.push_back({.partition = partition, .topic = each.topic});
+      const auto sent_at = std::chrono::steady_clock::now();
+      std::size_t bytes = 0;
+      for (const auto& [partition, told] : fetch(node, asking).partitions) bytes += told.records.size();
+      SCOPED_TRACE(std::string(each.topic) + ", min_bytes " + std::to_string(each.bytes_min));
+      EXPECT_GE(bytes, static_cast<std::size_t>(std::min(each.bytes_min, all_bytes)));
+      if (each.bytes_min <= all_bytes) continue;
+      EXPECT_GE(std::chrono::steady_clock::now() - sent_at, std::chrono::milliseconds(each.wait_ms));
+    }
+  }
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 
 #include "broker/api/data/fetch_memory.h"
 #include "broker/api/data/fetch_validator.h"
@@ -22,7 +23,7 @@ constexpr std::size_t kPlannedReadsMin = 4096;
 /// Encoding a response is one step, which takes about 10 ms for this many partitions. Smaller responses would slow
 /// down the clients, which visit all their partitions for each request.
 constexpr std::size_t kWindowsMax = 4096;
-/// A smaller session gets a slice of each partition, wherever in the log they are.
+/// A smaller session gets a portion of each partition, wherever in the log they are.
 constexpr std::size_t kBacklogSessionPartitionsMin = 32;
 
 }  // namespace
@@ -34,6 +35,7 @@ FetchPass::FetchPass(Node& node, const FetchParams& params, const FetchContext& 
       is_full_fetch_(context.is_full),
       scheduler_(ClientScheduler::of(node.lane.loop())),
       account_(WorkScope::current_account()),
+      may_shorten_(params.min_bytes <= params.max_bytes / 2),
       reader_(node.registry) {
   reader_.allow_mappings(node.mapped_reads);
   if (params.defers_empty_batches) reader_.skip_empty_batches();
@@ -44,8 +46,9 @@ void FetchPass::begin(ByteShare granted) {
   protocol::check(results_.empty(), "the previous pass of a fetch has ended");
   memory_ = std::move(granted);
   number_ = session_.begin_pass();
+  if (!may_shorten_) dissolve_backlog();
   next_news_ = session_.news().begin();
-  leaves_news_ = begins_with_backlog_ = has_remote_reads_ = false;
+  leaves_news_ = begins_with_backlog_ = has_remote_reads_ = is_shrunk_ = is_read_ = false;
   windows_.reset();
   next_window_ = 0;
   if (is_full_fetch_) results_.reserve(session_.size());
@@ -103,7 +106,7 @@ bool FetchPass::is_continued(const FetchedPartition& entry) const {
 }
 
 bool FetchPass::defer_if_sparse(FetchedPartition& entry) {
-  if (session_.size() < kBacklogSessionPartitionsMin || entry.view_settings) return false;
+  if (!may_shorten_ || session_.size() < kBacklogSessionPartitionsMin || entry.view_settings) return false;
   const Partition& partition = *entry.partition();
   const auto placement = partition.store().estimate_placement(partition, entry.position.from);
   if (!placement || !FetchBacklog::is_sparse(*placement)) return false;
@@ -118,11 +121,23 @@ void FetchPass::select_windows() {
   windows_.emplace();
   if (session_.backlog().empty()) return;
   const bool has_session = session_.id() != 0;
-  const std::size_t bytes = has_session ? std::min(params_.max_bytes, kFetchResponseBytesPreferred) : params_.max_bytes;
+  const std::size_t bytes_min = 2 * params_.min_bytes;  // the sizes of windows are estimates
+  const std::size_t preferred = std::max(kFetchResponseBytesPreferred, bytes_min);
+  const std::size_t bytes = has_session ? std::min(params_.max_bytes, preferred) : params_.max_bytes;
   const std::size_t others_bytes = std::min(reader_.expected_bytes(), bytes / 2);
-  windows_ = session_.backlog().select({bytes - others_bytes, has_session ? kWindowsMax : session_.size()});
+  windows_ = session_.backlog().select({.bytes = bytes - others_bytes,
+                                        .partitions = has_session ? kWindowsMax : session_.size(),
+                                        .bytes_min = bytes_min - std::min(bytes_min, others_bytes)});
   if (!is_full_fetch_) results_.reserve(results_.size() + windows_->size());
   reader_.reserve(reader_.size() + windows_->size());
+}
+
+/// Lets the next pass read the partitions of the backlog like any others.
+void FetchPass::dissolve_backlog() {
+  while (!session_.backlog().empty()) {
+    for (const FetchBacklog::Window& window : session_.backlog().select({kFetchResponseBytesPreferred, kWindowsMax}))
+      session_.add_news(static_cast<FetchedPartition&>(*window.entry));
+  }
 }
 
 void FetchPass::plan_window(const FetchValidator& validator, const FetchBacklog::Window& window) {
@@ -177,7 +192,10 @@ boost::asio::awaitable<void> FetchPass::read() {
 bool FetchPass::reserve_memory() {
   std::size_t wanted = std::min(params_.max_bytes, reader_.requested_bytes());
   // Smaller responses are faster, but without a session each further request would list all partitions again.
-  if (session_.id() != 0) wanted = reader_.shrink(wanted, static_cast<std::int64_t>(params_.min_bytes));
+  if (session_.id() != 0 && may_shorten_) {
+    const std::size_t shrunk = reader_.shrink(wanted, static_cast<std::int64_t>(params_.min_bytes));
+    is_shrunk_ = std::exchange(wanted, shrunk) > shrunk;
+  }
   const bool has_memory = take_fetch_memory(node_.fetch_bytes, wanted, reader_.expected_bytes(), memory_);
   reserved_bytes_ = memory_.bytes();
   return has_memory;
@@ -186,6 +204,7 @@ bool FetchPass::reserve_memory() {
 std::size_t FetchPass::read_limit() const { return std::min(reserved_bytes_, params_.max_bytes); }
 
 void FetchPass::collect_outcomes() {
+  is_read_ = !lacks_memory_;
   for (FetchResult& result : results_) {
     if (!result.read_index) continue;
     VisibleReader::Outcome& outcome = reader_.outcome(*result.read_index);
@@ -210,15 +229,23 @@ void FetchPass::drop_deferred_batches() {
   result.has_more = true;
 }
 
+/// Whether the broker's own choice may have kept the response below min_bytes. The pass is then repeated in full.
+bool FetchPass::falls_short() const {
+  if (!is_read_ || read_bytes() >= params_.min_bytes) return false;
+  const auto is_cut = [](const FetchResult& result) { return result.has_records() && result.has_more; };
+  return !windows_->empty() || (is_shrunk_ && std::ranges::any_of(results_, is_cut));
+}
+
 bool FetchPass::is_satisfied() const {
   if (has_deferred_batches()) return false;
   const bool has_enough =
       reader_.must_respond() || reader_.available_bytes() >= params_.min_bytes || (leaves_news_ && read_bytes() > 0);
-  return (has_enough && !lacks_memory_) || session_.empty() || std::ranges::any_of(results_, &FetchResult::is_urgent);
+  return (has_enough && !lacks_memory_ && !falls_short()) || session_.empty() ||
+         std::ranges::any_of(results_, &FetchResult::is_urgent);
 }
 
 std::size_t FetchPass::missing_bytes() const {
-  if (changes_.has_other || std::ranges::any_of(results_, &FetchResult::is_stale)) return 0;
+  if (changes_.has_other || falls_short() || std::ranges::any_of(results_, &FetchResult::is_stale)) return 0;
   // A wait for remote records may outlast max_wait_ms, but only until the first local record arrives.
   const bool wants_any = awaits_remote() || reader_.available_bytes() >= params_.min_bytes;
   const std::size_t wanted = wants_any ? 1 : params_.min_bytes - reader_.available_bytes();
@@ -239,6 +266,7 @@ void FetchPass::commit(Reply& reply) {
 
 void FetchPass::discard() {
   session_.on_news = nullptr;
+  if (falls_short()) may_shorten_ = false;
   // Later passes skip the partitions on which the client is up to date, so thousands of idle ones cost nothing.
   for (const FetchResult& result : results_) {
     // The response must list what this pass has found, also for the partitions in the backlog.

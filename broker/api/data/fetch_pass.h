@@ -91,6 +91,8 @@ class FetchPass {
   template <class Done>
   void read_from_logs(Done done);
   void collect_outcomes();
+  bool falls_short() const;
+  void dissolve_backlog();
   bool has_deferred_batches() const;
   bool is_outdated(const FetchResult& result) const;
   void update_session(const FetchResult& result);
@@ -103,6 +105,8 @@ class FetchPass {
   const bool is_full_fetch_;
   ClientScheduler& scheduler_;
   const SharedAccount account_;
+  // Whether a pass may return less than the request allows: windows of the log, or a response of the preferred size.
+  bool may_shorten_;
 
   // These belong to the current pass.
   std::uint64_t number_ = 0;
@@ -118,6 +122,8 @@ class FetchPass {
   ByteShare memory_;                // its part of fetch.memory.bytes
   std::size_t reserved_bytes_ = 0;  // the size of memory_ before the read
   bool lacks_memory_ = false;
+  bool is_read_ = false;
+  bool is_shrunk_ = false;  // to the preferred size
   Changes changes_;
 };
 

@@ -11,7 +11,7 @@ namespace {
 constexpr double kWindowBytesMax = 64 << 20;
 /// Windows are longer only if the response would otherwise be smaller than this.
 constexpr double kSweepResponseBytesMin = 256 << 10;
-/// Below this share of the log, a slice of 64 KiB spans one and a half such windows.
+/// Below this share of the log, a portion of 64 KiB spans one and a half such windows.
 constexpr double kSparseShareMax = 1.0 / 1536;
 /// Each of the partitions that have waited longest costs about one disk operation.
 constexpr std::size_t kOldestPerResponse = 4;
@@ -36,7 +36,8 @@ std::vector<FetchBacklog::Window> FetchBacklog::select(Limits limits) {
   std::erase_if(logs_, [](const auto& each) { return each.second.empty(); });
   std::vector<Window> windows;
   for (auto& [id, log] : logs_)
-    select_from(log, {limits.bytes / logs_.size(), limits.partitions / logs_.size()}, windows);
+    select_from(log, {limits.bytes / logs_.size(), limits.partitions / logs_.size(), limits.bytes_min / logs_.size()},
+                windows);
 
   // They come first, because the response may be full before its last windows.
   std::vector<Window> oldest;
@@ -61,7 +62,7 @@ std::vector<FetchBacklog::Window> FetchBacklog::select(Limits limits) {
 void FetchBacklog::select_from(Log& log, Limits limits, std::vector<Window>& windows) const {
   const std::size_t first = windows.size();
   const auto bytes_max = static_cast<double>(limits.bytes);
-  const double bytes_min = std::min(kSweepResponseBytesMin, bytes_max);
+  const double bytes_min = std::min(std::max(kSweepResponseBytesMin, static_cast<double>(limits.bytes_min)), bytes_max);
   double bytes = 0;
   double all_shares = 0;
   auto next = log.begin();

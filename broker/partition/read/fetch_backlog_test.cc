@@ -79,6 +79,12 @@ TEST_F(FetchBacklogTest, AFewNearlyIdlePartitionsStillFillAResponse) {
   EXPECT_GE(expected_bytes(), 250U << 10);
 }
 
+TEST_F(FetchBacklogTest, WindowsGrowToTheSmallestResponseThatTheClientWants) {
+  add(64, 0, 1024, 1e-4);
+  EXPECT_EQ(serve({.bytes = 16 * kMiB, .partitions = 8192, .bytes_min = 10 * kMiB}).size(), 64U);
+  EXPECT_NEAR(static_cast<double>(expected_bytes()), 10 * kMiB, 16 << 10);
+}
+
 TEST_F(FetchBacklogTest, AStragglerHoldsNobodyBack) {
   add(1, 0, 0, 1e-4);
   add(20'000, 100'000 * kMiB, 1024, 5e-5);

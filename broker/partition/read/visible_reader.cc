@@ -274,7 +274,7 @@ void VisibleReader::finish_round(std::size_t bytes_max) {
     // If all partition limits fit, only an oversized first batch exceeds bytes_max, and Kafka keeps waiting then.
     const bool is_capped = bytes_max < totals_.requested_bytes;
     totals_.full = totals_.full || (is_capped && each.outcome.has_more && totals_.read_bytes + available > bytes_max);
-    totals_.lagging = totals_.lagging || each.window_bytes > 0 || is_a_segment_behind(each);
+    totals_.lagging = totals_.lagging || is_a_segment_behind(each);
     totals_.read_bytes += bytes;
     totals_.mapped_bytes += each.outcome.batches.mapped_bytes;
     totals_.available_bytes += available;
