@@ -193,6 +193,39 @@ TEST_F(PartitionStoreTest, AsyncWritesWaitOnlyIfTheBackgroundSyncFallsBehind) {
   EXPECT_EQ(store->progress().synced, store->progress().written);
 }
 
+TEST_F(PartitionStoreTest, RecoveryScansOnlyWhatFollowsTheCheckpoint) {
+  fill(7);
+  expect_ok(work(kRollCheckpointDelay));
+  fill(3);
+  expect_ok(lose_power());
+  EXPECT_EQ(report.scanned_bytes, 3000);
+  EXPECT_EQ(read()->batches.size(), 10U);
+}
+
+TEST_F(PartitionStoreTest, ATrimDeletesSegmentsOnceTheirReadersAreDone) {
+  fill(7);
+  ReadPlan plan = store->plan_read(id(), {Offset{0}, Offset{14}, SIZE_MAX}).value();
+  ASSERT_TRUE(store->trim(id(), Offset{14}).has_value());
+  expect_ok(work());
+  EXPECT_EQ(store->read(plan).value().batches.size(), 7U);
+  plan = {};
+  expect_ok(work());
+  EXPECT_EQ(names_in(files, "orders-0").size(), 2U);
+  EXPECT_EQ(store->view(id()).size_bytes, 0);
+  fill(1);
+  EXPECT_EQ(bases(), Numbers{14});
+}
+
+TEST_F(PartitionStoreTest, NamesMayCollideOrBeLong) {
+  PartitionSpec longest = orders(1'000'000, 4);
+  longest.name.assign(249, 'n');
+  for (const PartitionSpec& spec : {orders(0, 3), longest}) ASSERT_TRUE(store->create(spec).has_value());
+  fill(1);
+  expect_ok(lose_power());
+  EXPECT_EQ(store->partitions().size(), 3U);
+  EXPECT_EQ(store->footprint().bytes, 1000);
+}
+
 TEST_F(PartitionStoreTest, NamesThatDifferOnlyInCaseGetDirectoriesThatDifferInMore) {
   PartitionSpec capital = orders(0, 3);
   capital.name = "Orders";
