@@ -97,9 +97,12 @@ jobs:
           pattern: packages-ubuntu-*
           merge-multiple: true
           path: build/native
-      - name: Pack the npm package, the suite and the chart
+      - name: Pack the wheel for platforms without a broker
         run: |
           mkdir build/portable
+          python3 -B packaging/wrap_tarball.py fallback-wheel build/portable build/native/braid-*-x86_64.tar.gz
+      - name: Pack the npm package, the suite and the chart
+        run: |
           python3 -B packaging/wrap_tarball.py npm build/portable build/native/braid-*.tar.gz
           python3 -m pip wheel --no-deps --wheel-dir build/portable ./compat-tests
           sed -i -e "s|^  registry: registry.example|  registry: $REGISTRY|" -e "s|^\( *\)name: braid\(-etcd\)\?$|\1name: ${IMAGE#"$REGISTRY"/}\2|" \

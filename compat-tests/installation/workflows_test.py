@@ -89,6 +89,14 @@ class Workflows(unittest.TestCase):
                 self.assertEqual(ended.returncode, 0, ended.stdout)
                 self.assertRegex(ended.stdout, expected)
 
+    def test_a_release_has_a_wheel_for_every_other_platform(self):
+        (self.work / "packaging").symlink_to(ROOT / "packaging")
+        (self.work / "build/native").mkdir(parents=True)
+        for machine in ("x86_64", "aarch64"):
+            (self.work / f"build/native/braid-1.2.3-linux-{machine}.tar.gz").touch()
+        ended = run_step("Pack the wheel for platforms without a broker", self.work)
+        self.assertEqual((ended.returncode, ended.stdout), (0, "build/portable/braid_kafka-1.2.3-py3-none-any.whl\n"))
+
     def test_only_the_npm_job_gets_an_identity_token_and_it_needs_no_secret(self):
         others, npm = (ROOT / ".github/workflows/release.yml").read_text().split("\n  npm:\n")
         self.assertIn("\n      id-token: write\n", npm)
