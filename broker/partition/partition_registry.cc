@@ -164,6 +164,8 @@ void PartitionRegistry::set_status(Partition& partition, const ReplicaStatus& st
   partition.status_ = status;
   if (before.has_enough_replicas && !status.has_enough_replicas)
     partition.fail_commit_waiters(make_error_code(PartitionErrc::not_enough_replicas_after_append));
+  if (before.role == ReplicaRole::kLeader && (changes_role || !status.has_enough_replicas))
+    stores_.release_refused_writers();
   if (changes_role && partition.is_writable())
     for (LeadershipListener* const listener : listeners_) listener->leadership_gained(partition);
   partition.changed();

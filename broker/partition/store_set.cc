@@ -5,6 +5,7 @@
 
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/lane_services.h"
+#include "broker/runtime/spawn.h"
 #include "protocol/base/check.h"
 #include "storage/errors.h"
 #include "storage/limits.h"
@@ -71,6 +72,14 @@ void StoreSet::count_waiter(StoreMask stores) {
     if ((stores & store->mask()) != 0 && store->room_waiters_++ == 0) store->appended_before_waiter_ = store->appended_;
 }
 
+void StoreSet::uncount_waiter(StoreMask stores) {
+  for (HostedStore* const store : all_) {
+    if ((stores & store->mask()) == 0) continue;
+    --store->room_waiters_;
+    store->appended_before_waiter_ = store->appended_;
+  }
+}
+
 bool StoreSet::room_is_awaited(StoreMask stores) const {
   return std::ranges::any_of(
       all_, [&](const HostedStore* store) { return (stores & store->mask()) != 0 && store->room_waiters_ > 0; });
@@ -92,13 +101,24 @@ void StoreSet::retry_room_waiters() {
       blocked |= (next++)->stores;
       continue;
     }
-    for (HostedStore* const store : all_) {
-      if ((next->stores & store->mask()) == 0) continue;
-      --store->room_waiters_;
-      store->appended_before_waiter_ = store->appended_;
-    }
+    uncount_waiter(next->stores);
     next = room_waiters_.erase(next);
   }
+}
+
+// Posted, because many partitions change their roles in one job.
+void StoreSet::release_refused_writers() {
+  if (std::exchange(is_release_posted_, true)) return;
+  post_to(lane_.loop(), [this] {
+    is_release_posted_ = false;
+    std::erase_if(room_waiters_, [this](const Waiting& each) {
+      if (each.waiter->needs_space() || !each.waiter->try_again()) return false;
+      uncount_waiter(each.stores);
+      return true;
+    });
+    retry_room_waiters();
+    lane_.wake_moved();
+  });
 }
 
 void StorePositions::add(HostedStore& store, storage::LogPosition position) {

@@ -50,6 +50,8 @@ class RoomWaiter {
   virtual StoreMask stores() const = 0;
   /// Returns true if it has succeeded or given up.
   virtual bool try_again() = 0;
+  /// False if it can only fail now, so that try_again() returns true without writing.
+  virtual bool needs_space() const = 0;
 };
 
 /// The stores of a broker, and the requests that wait for space in them. Lane only.
@@ -90,6 +92,8 @@ class StoreSet {
   /// Partitions have changed their stores, so the waiters are asked for theirs again.
   void reassign_room_waiters();
   void retry_room_waiters();
+  /// A partition has stopped accepting writes. Whatever waits for a disk on its behalf soon gets its error instead.
+  void release_refused_writers();
 
  private:
   friend class HostedStore;
@@ -99,6 +103,7 @@ class StoreSet {
   };
 
   void count_waiter(StoreMask stores);
+  void uncount_waiter(StoreMask stores);
   void lane_failed();
   void report_failure(HostedStore& store);
 
@@ -111,6 +116,7 @@ class StoreSet {
   std::vector<FailureListener> failure_listeners_;
   ReplicationHooks* replication_ = nullptr;
   std::list<Waiting> room_waiters_;
+  bool is_release_posted_ = false;
 };
 
 /// For each store, the highest log position that an operation depends on.

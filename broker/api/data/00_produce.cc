@@ -12,7 +12,8 @@
 //   there is no response, and any error closes the connection. Other values are INVALID_REQUIRED_ACKS.
 // - acks=all fails with NOT_ENOUGH_REPLICAS before the append, and with NOT_ENOUGH_REPLICAS_AFTER_APPEND or
 //   REQUEST_TIMED_OUT after it. As in Kafka, min.insync.replicas is capped at the number of replicas.
-// - A broker that is not the writable leader, or stops being it, returns NOT_LEADER_OR_FOLLOWER.
+// - A broker that is not the writable leader, or stops being it, returns NOT_LEADER_OR_FOLLOWER. An error waits for no
+//   disk: a producer whose errors arrive one by one sends new batches in between, and its last retries are too old.
 // - The requests of a connection are appended in order, and none waits for the fsync or the replicas of an earlier one.
 //   While a log has no space, requests wait in arrival order.
 // - A transactional batch without a transactional id fails the whole request. The first batch of a transaction in a
@@ -36,7 +37,7 @@ namespace {
 /// Returns false if the log has no space, or if earlier requests wait for space in it. Lane only.
 bool try_append(ProduceRun& run) {
   const StoreSet& stores = run.node().stores;
-  const bool has_to_queue = stores.room_waiter_count() > 0 && stores.room_is_awaited(run.stores());
+  const bool has_to_queue = stores.room_waiter_count() > 0 && stores.room_is_awaited(run.stores()) && run.needs_space();
   return !has_to_queue && run.append();
 }
 

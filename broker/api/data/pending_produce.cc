@@ -30,32 +30,41 @@ void PendingProduce::start(Node& node, ProduceResults results, std::span<const P
     PartitionWait& wait = *next++;
     wait.owner = &pending;
     wait.result = batch.result;
-    if (batch.partition->topic().replicated) wait.replicated_topic = batch.partition->topic().id;
+    wait.partition = batch.partition;
     wait.needs_replicas = batch.replicated_end.has_value();
+    // The high watermark implies the local copy, except just after the topic has begun to require fsyncs.
+    wait.needs_local_log = !wait.needs_replicas || (!batch.partition->status().requires_fsync &&
+                                                    batch.partition->durability() == storage::Durability::kSynced);
+    if (wait.needs_local_log && node.stores.replication() != nullptr) batch.partition->follow(wait);
     if (wait.needs_replicas) batch.partition->await_commit(*batch.replicated_end, wait);
   }
   appender.await(pending);  // This comes last, because it may finish the operation.
 }
 
 void PendingProduce::PartitionWait::committed(const boost::system::error_code& error) {
-  owner->resolve(*this, to_kafka(error));
+  needs_replicas = false;
+  if (error || !needs_local_log) owner->resolve(*this, to_kafka(error));
+  owner->finish_if_done();
+}
+
+/// A leader that was replaced during the wait acknowledges nothing, because its successor may lack the batch.
+void PendingProduce::PartitionWait::partition_changed(std::size_t /*bytes*/) {
+  if (!partition->is_leader()) partition_removed();
+}
+
+void PendingProduce::PartitionWait::partition_removed() {
+  owner->resolve(*this, ErrorCode::kNotLeaderOrFollower);
   owner->finish_if_done();
 }
 
 void PendingProduce::acknowledged(bool reached) {
-  has_store_failed_ = has_store_failed_ || !reached;
-  if (--local_waits_left_ > 0) return;
-  for (PartitionWait& wait : waits_)
-    if (!wait.needs_replicas && wait.result != nullptr) resolve(wait, local_outcome(wait));
+  if (--local_waits_left_ > 0 && reached) return;
+  for (PartitionWait& wait : waits_) {
+    if (!std::exchange(wait.needs_local_log, false)) continue;
+    wait.Follower::unlink();
+    if (!reached || !wait.needs_replicas) resolve(wait, reached ? ErrorCode::kNone : ErrorCode::kKafkaStorageError);
+  }
   finish_if_done();
-}
-
-/// A leader that was replaced during the wait acknowledges nothing, because its successor may lack the batch.
-ErrorCode PendingProduce::local_outcome(const PartitionWait& wait) const {
-  if (has_store_failed_) return ErrorCode::kKafkaStorageError;
-  if (wait.replicated_topic.unset()) return ErrorCode::kNone;
-  const Partition* const partition = node_.registry.find(wait.replicated_topic, wait.result->index);
-  return partition != nullptr && partition->is_leader() ? ErrorCode::kNone : ErrorCode::kNotLeaderOrFollower;
 }
 
 void PendingProduce::disk_is_full() { give_up(ErrorCode::kKafkaStorageError); }
@@ -67,6 +76,7 @@ void PendingProduce::resolve(PartitionWait& wait, ErrorCode error) {
   if (wait.result == nullptr) return;
   std::exchange(wait.result, nullptr)->error_code = error;
   wait.CommitHook::unlink();
+  wait.Follower::unlink();
   --unresolved_count_;
 }
 
@@ -74,18 +84,13 @@ void PendingProduce::resolve(PartitionWait& wait, ErrorCode error) {
 void PendingProduce::give_up(ErrorCode error) {
   if (has_responded_) return;
   for (PartitionWait& wait : waits_) resolve(wait, error);
-  respond();
   finish_if_done();
 }
 
-void PendingProduce::respond() {
-  if (!std::exchange(has_responded_, true)) results_.send(node_);
-}
-
 void PendingProduce::finish_if_done() {
-  if (unresolved_count_ > 0 || local_waits_left_ > 0) return;
-  respond();
-  node_.lane.pending().remove(*this);
+  if (unresolved_count_ > 0) return;
+  if (!std::exchange(has_responded_, true)) results_.send(node_);
+  if (local_waits_left_ == 0) node_.lane.pending().remove(*this);
 }
 
 }  // namespace braid::broker

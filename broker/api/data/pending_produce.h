@@ -8,6 +8,7 @@
 #include "broker/api/data/produce_results.h"
 #include "broker/partition/ack_queue.h"
 #include "broker/partition/deadlines.h"
+#include "broker/partition/partition.h"
 #include "broker/partition/pending_operations.h"
 #include "broker/partition/produce_appender.h"
 #include "broker/partition/replica_role.h"
@@ -18,7 +19,8 @@ namespace braid::broker {
 
 /// A Produce response that waits until its batches are durable, like Kafka's DelayedProduce. Each partition succeeds or
 /// fails on its own: one with synchronous followers waits for its high watermark, and any other for the local log. A
-/// single broker is the case without followers. The request's frame is not kept. Lane only.
+/// single broker is the case without followers. The response is sent as soon as every partition has its result, so an
+/// error never waits for the disk. The request's frame is not kept. Lane only.
 class PendingProduce final : public PendingOperation, private AckWaiter, private Deadline {
  public:
   /// Call it in the job that appended the batches. At the deadline, partitions that still wait get REQUEST_TIMED_OUT,
@@ -31,23 +33,24 @@ class PendingProduce final : public PendingOperation, private AckWaiter, private
 
  private:
   /// The wait of one appended batch.
-  struct PartitionWait final : CommitWaiter {
+  struct PartitionWait final : CommitWaiter, Follower {
     void committed(const boost::system::error_code& error) override;
+    void partition_changed(std::size_t bytes) override;
+    void partition_removed() override;
 
     PendingProduce* owner = nullptr;
     PartitionProduceResult* result = nullptr;  // null once the result is final
-    storage::TopicId replicated_topic = {};    // unset on a single broker
+    const Partition* partition = nullptr;      // valid while this object follows it
     bool needs_replicas = false;
+    bool needs_local_log = false;
   };
 
   void acknowledged(bool reached) override;
   void disk_is_full() override;
   void passed() override;
 
-  protocol::ErrorCode local_outcome(const PartitionWait& wait) const;
   void resolve(PartitionWait& wait, protocol::ErrorCode error);
   void give_up(protocol::ErrorCode error);
-  void respond();
   void finish_if_done();
 
   Node& node_;
@@ -55,7 +58,6 @@ class PendingProduce final : public PendingOperation, private AckWaiter, private
   protocol::RecycledVector<PartitionWait> waits_;
   std::size_t unresolved_count_;
   int local_waits_left_;  // these cannot be cancelled, so the object outlives an early response
-  bool has_store_failed_ = false;
   bool has_responded_ = false;
 };
 

@@ -172,13 +172,22 @@ StoreMask ProduceRun::stores() const {
   return mask;
 }
 
+Acks ProduceRun::required_acks() const { return acks_ == kAcksAll ? Acks::kAll : Acks::kLeader; }
+
+bool ProduceRun::needs_space() const {
+  return std::ranges::any_of(batches_, [this](const ProduceBatch& batch) {
+    const Partition* const partition = batch.is_rejected() ? nullptr : find_partition(batch);
+    return partition != nullptr && partition->check_writable(required_acks()).has_value();
+  });
+}
+
 bool ProduceRun::append() {
-  ProduceAppender appender(node_.registry, received_at_, acks_ == kAcksAll ? Acks::kAll : Acks::kLeader);
+  ProduceAppender appender(node_.registry, received_at_, required_acks());
   for (ProduceBatch& batch : batches_) {
     batch.partition = find_partition(batch);
     if (batch.partition != nullptr && !batch.is_rejected()) appender.expect(*batch.partition, batch.records);
   }
-  if (!appender.reserve()) return false;
+  if (!appender.reserve() && needs_space()) return false;
 
   for (ProduceBatch& batch : batches_) {
     if (!batch.is_rejected()) append_batch(batch, appender);

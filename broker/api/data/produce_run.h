@@ -53,10 +53,12 @@ class ProduceRun final : public RoomWaiter, public Recycled {
 
   StoreMask stores() const override;
   bool try_again() override { return append(); }
+  bool needs_space() const override;
 
  private:
   void add_batches(const RequestContext& context, const protocol::ProduceRequest::TopicProduceData& topic);
   bool is_transaction_authorized(const Permissions& permissions) const;
+  Acks required_acks() const;
   Partition* find_partition(const ProduceBatch& batch) const;
   void append_batch(ProduceBatch& batch, ProduceAppender& appender);
   std::optional<protocol::Instant> response_deadline() const;

@@ -138,14 +138,18 @@ boost::asio::awaitable<void> MarkerWriter::await_commit(std::span<const Pending>
       each.target->error = ErrorCode::kNotLeaderOrFollower;
       continue;
     }
-    if (commits_without_fsync(*partition)) unsynced.add(partition->store(), partition->store().appended_end());
-    const Result<void> committed = co_await partition->store().committed(*partition, each.end, deadline);
+    HostedStore& store = partition->store();
+    const storage::LogPosition appended = store.appended_end();
+    const bool needs_fsync = commits_without_fsync(*partition);
+    const Result<void> committed = co_await store.committed(*partition, each.end, deadline);
     each.target->error = marker_error(committed.error());
+    if (needs_fsync && committed.has_value()) unsynced.add(store, appended);
   }
   // The coordinator is about to forget the transaction, so a lost marker would never be written again.
   const Result<void> synced = co_await unsynced.synced_unless_full(lane_, deadline);
   if (synced.has_value()) co_return;
-  for (const Pending& each : pending) each.target->error = ErrorCode::kKafkaStorageError;
+  for (const Pending& each : pending)
+    if (each.target->error == ErrorCode::kNone) each.target->error = ErrorCode::kKafkaStorageError;
 }
 
 }  // namespace braid::broker

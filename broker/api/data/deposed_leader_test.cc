@@ -1,0 +1,142 @@
+// Errors that are decided while the disk is stuck are sent without waiting for it.
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <optional>
+#include <variant>
+#include <vector>
+
+#include "broker/coordinator/transactions/transaction_coordinator.h"
+#include "broker/partition/hosted_store.h"
+#include "broker/runtime/spawn.h"
+#include "broker/testing/manual_replication.h"
+#include "broker/testing/narrow_store.h"
+#include "broker/testing/test_requests.h"
+#include "protocol/messages/00_produce.h"
+
+namespace braid::broker::deposed_leader_test {
+namespace {
+
+using protocol::ErrorCode;
+using protocol::ProduceRequest;
+
+constexpr std::int16_t kVersion = 9;
+constexpr std::int16_t kAcksAll = -1;
+constexpr std::int16_t kAcksLeader = 1;
+
+class DeposedLeader : public testing::Test {
+ protected:
+  void SetUp() override {
+    create_topic(node_, "t", 2);
+    node_.node().stores.replicate(replication_);
+    set_status({.replicates_synchronously = true, .requires_fsync = true});
+    store_.stuck_at = store_.progress().synced.value;
+  }
+  void TearDown() override { resume_disk(); }
+
+  Partition& partition() { return *node_.node().registry.find(node_.node().metadata.image()->find("t")->id, 0); }
+  void set_status(const ReplicaStatus& status) {
+    node_.node().registry.set_status(partition(), status);
+    run_ready_jobs(node_);
+  }
+  void depose() { set_status({.role = ReplicaRole::kFollower}); }
+  void resume_disk() {
+    store_.stuck_at = -1;
+    store_.refusal.reset();
+    node_.node().stores.retry_room_waiters();
+    node_.node().stores.metadata_store().tell_writer_soon();
+    node_.run_until([&] { return node_.node().lane.pending().size() == 0; });
+  }
+
+  std::uint64_t send(std::int16_t acks, std::int32_t index = 0) {
+    const protocol::Bytes batch = batch_of_values({"a"});
+    const ProduceRequest::PartitionProduceData data{.index = index, .records = protocol::ByteView(batch)};
+    const ProduceRequest::TopicProduceData topic{.name = "t", .partition_data = {&data, 1}};
+    const std::uint64_t request =
+        node_.send(frame_of(ProduceRequest{.acks = acks, .timeout_ms = 600'000, .topic_data = {&topic, 1}}, kVersion));
+    run_ready_jobs(node_);
+    return request;
+  }
+
+  /// Empty if there is no response yet.
+  std::optional<ErrorCode> result_of(std::uint64_t request) {
+    const std::optional<Completion> completion = node_.take_answer(request);
+    if (!completion) return std::nullopt;
+    const protocol::Bytes bytes = joined(std::get<Reply>(*completion));
+    protocol::Reader in(protocol::ByteView(bytes).subspan(reply_header_bytes({protocol::find_api(0), kVersion, 0})));
+    protocol::Arena arena;
+    protocol::ProduceResponse response;
+    EXPECT_TRUE(protocol::decode(in, kVersion, arena, response).has_value());
+    return response.responses[0].partition_responses[0].error_code;
+  }
+
+  NarrowStore store_;
+  ManualReplication replication_;
+  TestNode node_{{}, &store_};
+};
+
+TEST_F(DeposedLeader, FailsAllPipelinedRequestsBeforeTheirFsync) {
+  const std::vector<std::uint64_t> requests{send(kAcksAll), send(kAcksLeader), send(kAcksAll), send(kAcksLeader)};
+  EXPECT_EQ(node_.waiting_answers(), 0U);
+  depose();
+  for (const std::uint64_t request : requests) EXPECT_EQ(result_of(request), ErrorCode::kNotLeaderOrFollower);
+  resume_disk();
+  EXPECT_EQ(node_.waiting_answers(), 0U) << "each request has one response";
+}
+
+TEST_F(DeposedLeader, AShrunkIsrFailsOnlyTheRequestsThatNeedIt) {
+  const std::uint64_t for_all = send(kAcksAll);
+  const std::uint64_t for_leader = send(kAcksLeader);
+  set_status({.has_enough_replicas = false, .replicates_synchronously = true, .requires_fsync = true});
+  EXPECT_EQ(result_of(for_all), ErrorCode::kNotEnoughReplicasAfterAppend);
+  EXPECT_EQ(result_of(for_leader), std::nullopt);
+  resume_disk();
+  EXPECT_EQ(result_of(for_leader), ErrorCode::kNone);
+}
+
+TEST_F(DeposedLeader, AHighWatermarkWithoutFsyncsDoesNotAcknowledgeATopicThatRequiresThem) {
+  ASSERT_EQ(partition().settings().durability, storage::Durability::kSynced);
+  set_status({.replicates_synchronously = true, .requires_fsync = false});
+  const std::uint64_t request = send(kAcksAll);
+  partition().raise_high_watermark(partition().view().end, 0);
+  EXPECT_EQ(result_of(request), std::nullopt);
+  resume_disk();
+  EXPECT_EQ(result_of(request), ErrorCode::kNone);
+}
+
+TEST_F(DeposedLeader, ItsRequestsDoNotWaitForSpaceBehindThoseOfAnotherPartition) {
+  store_.refusal = storage::StorageErrc::not_yet;
+  const std::uint64_t other = send(kAcksAll, 1);
+  const std::uint64_t queued = send(kAcksAll);
+  EXPECT_EQ(node_.node().stores.room_waiter_count(), 2U);
+  depose();
+  EXPECT_EQ(result_of(queued), ErrorCode::kNotLeaderOrFollower);
+  EXPECT_EQ(result_of(send(kAcksLeader)), ErrorCode::kNotLeaderOrFollower);
+  EXPECT_EQ(result_of(other), std::nullopt);
+  resume_disk();
+  EXPECT_EQ(result_of(other), ErrorCode::kNone);
+}
+
+boost::asio::awaitable<void> write_marker(TestNode& node, TransactionTarget& target, bool& has_finished) {
+  const MarkerWrite markers{.marker = {.type = protocol::ControlType::kAbort, .producer_id = 7},
+                            .targets = {&target, 1}};
+  co_await node.node().transactions.markers().write(std::span(&markers, 1), protocol::Instant::max());
+  has_finished = true;
+}
+
+TEST_F(DeposedLeader, FailsATransactionMarkerThatWaitsForSpace) {
+  store_.refusal = storage::StorageErrc::not_yet;
+  TransactionTarget target{"t", 0};
+  bool has_finished = false;
+  spawn(node_.node().lane.loop(), write_marker(node_, target, has_finished));
+  run_ready_jobs(node_);
+  EXPECT_FALSE(has_finished);
+  depose();
+  EXPECT_TRUE(has_finished);
+  resume_disk();
+  node_.run_until([&] { return has_finished; });
+  EXPECT_EQ(target.error, ErrorCode::kNotLeaderOrFollower);
+}
+
+}  // namespace
+}  // namespace braid::broker::deposed_leader_test
