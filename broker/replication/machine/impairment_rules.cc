@@ -72,21 +72,24 @@ BrokerId better_leader(ReplicatorContext& context, TrackedReplica& replica) {
     return kNoBroker;
   context.table.push(ReplicaTable::List::kTimed, replica);
   const auto unreachable = std::ranges::count_if(lost, [&](BrokerId id) { return context.host.leads_partitions(id); });
+  BrokerId better_connected = kNoBroker;
   for (const BrokerId broker : state.replicas) {
     const FollowerProgress* const follower = replica.find_follower(broker);
     const StreamStatus* const status = status_of(context, broker);
     if (follower == nullptr || status == nullptr || !can_take_over(context, state, *follower)) continue;
     // Reachability comes first in all cases, so that they never undo each other.
     if (status->reaches_no_broker) continue;
-    if (is_unreachable || (lacks_route && status->unreachable_leaders < unreachable)) {
-      context.held_until = context.now + kRouteHoldDown * context.settings.silence_max;
+    const std::int32_t unreachable_there = status->unreachable_leaders % kHeldDownLeaders;
+    if (is_unreachable || (lacks_route && unreachable_there < unreachable)) {
+      better_connected = broker;
+      if (status->unreachable_leaders < kHeldDownLeaders) break;  // one that is held down is the last resort
+    } else if (is_slow && better_connected == kNoBroker && unreachable_there <= unreachable &&
+               is_much_faster(context, replica, broker, context.self)) {
       return broker;
     }
-    if (is_slow && status->unreachable_leaders % kHeldDownLeaders <= unreachable &&
-        is_much_faster(context, replica, broker, context.self))
-      return broker;
   }
-  return kNoBroker;
+  if (better_connected != kNoBroker) context.held_until = context.now + kRouteHoldDown * context.settings.silence_max;
+  return better_connected;
 }
 
 }  // namespace braid::broker

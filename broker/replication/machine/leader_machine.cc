@@ -209,6 +209,7 @@ void LeaderMachine::announce_log_start(const TrackedReplica& replica, FollowerPr
 void LeaderMachine::move_watermarks(TrackedReplica& replica) {
   const ReplicaWatermarks& old = replica.watermarks;
   storage::Offset committed = committed_end(replica);
+  if (committed != kNoReplicaOffset) replica.resigned_at.reset();  // see kResignationInterval
   for (const FollowerProgress& follower : replica.term.followers) {
     if (context_.now >= follower.awaited_until) continue;
     committed = std::min(committed, follower.acked_end);

@@ -43,7 +43,7 @@ inline constexpr std::chrono::seconds kPresumedDeadTimeMax{10};
 /// A leader that resigned in `majority` delays its vote for this long.
 inline constexpr std::chrono::milliseconds kAbstentionTime{5'000};
 /// A broker that reaches some others cannot know whether its successors reach each other. It resigns from a partition
-/// at most this often.
+/// at most this often, unless it has led it with a quorum in between.
 inline constexpr std::chrono::seconds kResignationInterval{60};
 
 /// A wait for the log is slow if it is this long, and this many times as long as on another broker. Below it, an
@@ -67,9 +67,9 @@ inline constexpr std::chrono::seconds kLatencyPeriod{3};
 
 /// A slow broker takes long to store metadata, so it gets this multiple of the usual time before it counts as outdated.
 inline constexpr int kSlowGraceFactor = 10;
-/// In multiples of ReplicatorSettings::silence_max: a broker that has handed over because of a broken link does not
-/// count as better connected for this long, since packet loss makes links fail and recover within seconds. It adds the
-/// second value to the number of unreachable leaders that it reports, which earlier releases heed too.
+/// In multiples of ReplicatorSettings::silence_max: a broker that has handed over because of a broken link takes no
+/// partition from a leader that works for this long, since packet loss makes links fail and recover within seconds. It
+/// adds the second value to the number of unreachable leaders that it reports, so that others are preferred.
 inline constexpr int kRouteHoldDown = 10;
 inline constexpr int kHeldDownLeaders = 1 << 20;
 

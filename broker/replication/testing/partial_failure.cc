@@ -203,7 +203,7 @@ class PartialFailure {
     return kept_minimum ? "" : "a shutdown took an ISR below its minimum";
   }
 
-  /// As under packet loss, the coordinator's link recovers, and that of its successor fails.
+  /// The coordinator's link recovers, and that of its successor fails. The hold-down must not keep it there.
   std::string_view flapping_links() {
     may_move_coordinator_ = true;
     affected_ = {victim_ = cluster_.state(0).leader};
@@ -212,11 +212,12 @@ class PartialFailure {
     world_.links[victim_][other].blocked_until = kForever;
     if (!happens_within(kReactionTimeMax, [&] { return cluster_.state(0).leader != victim_; })) return {};
     world_.links[victim_][other].blocked_until = world_.now;
-    world_.links[cluster_.state(0).leader][other].blocked_until = kForever;
-    const auto has_returned = [&] { return cluster_.state(0).leader == victim_; };
-    return happens_within(kRouteHoldDown * world_.settings.silence_max * 3 / 4, has_returned)
-               ? "a coordinator moved back at once"
-               : "";
+    const BrokerId successor = cluster_.state(0).leader;
+    world_.links[successor][other].blocked_until = kForever;
+    const auto has_moved = [&] { return cluster_.state(0).leader != successor; };
+    return happens_within(kRouteHoldDown * world_.settings.silence_max * 3 / 4, has_moved)
+               ? ""
+               : "a hold-down kept a coordinator where it cannot reach a leader";
   }
 
   std::string_view cut_link() {
