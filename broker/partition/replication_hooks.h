@@ -1,6 +1,9 @@
 #pragma once
 
+#include <boost/asio/awaitable.hpp>
+
 #include "protocol/base/bytes.h"
+#include "protocol/base/clock.h"
 #include "storage/log_store.h"
 
 namespace braid::broker {
@@ -22,6 +25,10 @@ class ReplicationHooks {
   virtual void found_corrupt(const Partition& partition, storage::Offset offset) = 0;
   /// The partition must not be used after this call.
   virtual void removed(Partition& partition) = 0;
+  /// Succeeds only if no other broker had replaced this one as the partition's leader at the time of the call. Fails
+  /// with not_leader, not_enough_replicas or commit_timed_out. Await it at once; the partition may then be removed.
+  virtual boost::asio::awaitable<protocol::Result<void>> confirm_epoch(const Partition& partition,
+                                                                       protocol::Instant deadline) = 0;
 
  protected:
   ~ReplicationHooks() = default;

@@ -8,7 +8,16 @@ namespace braid::broker {
 /// Makes a TestNode behave as a member of a cluster, once it is passed to StoreSet::replicate(). The test itself sets
 /// the roles of the partitions.
 class ManualReplication final : public ReplicationHooks {
+ public:
+  protocol::Result<void> confirmation = protocol::ok();
+  int confirmation_count = 0;
+
  private:
+  boost::asio::awaitable<protocol::Result<void>> confirm_epoch(const Partition& /*partition*/,
+                                                               protocol::Instant /*deadline*/) override {
+    ++confirmation_count;
+    co_return confirmation;
+  }
   void appended(Partition& /*partition*/, protocol::ByteView /*batch*/, const storage::Appended& /*where*/,
                 const storage::BatchLoan* /*loan*/) override {}
   void progressed(HostedStore& /*store*/) override {}

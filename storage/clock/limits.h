@@ -16,6 +16,12 @@ inline constexpr std::int64_t kSetbackWaitMsMin = std::int64_t{24} * 60 * 60 * 1
 inline constexpr std::size_t kClockJumpsMax = 48;
 /// Stored times and offsets are within about 140,000 years, so their sums cannot overflow.
 inline constexpr std::int64_t kClockValueMsMax = std::int64_t{1} << 52;
+/// A longer gap stands for the wait of a cluster member for its peers. An old cleaner-state can have a gap of half the
+/// range, which does not.
+inline constexpr std::int64_t kMeasuredGapMsMax = kClockValueMsMax / 8 * 5;
+inline constexpr std::int64_t kUnmeasuredGapMs = kClockValueMsMax / 8 * 6;
+/// A new member of a cluster normally hears its peers within a second. Its wait is logged only after this.
+inline constexpr std::int64_t kUnreportedPeerWaitMs = 60'000;
 
 /// How often the clock is saved. A crash adds at most this much to the next downtime.
 inline constexpr std::int64_t kClockSaveIntervalMs = std::int64_t{10} * 60 * 1000;

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "broker/replication/machine/copy_pacer.h"
+#include "broker/replication/machine/epoch_confirmer.h"
 #include "broker/replication/machine/follower_machine.h"
 #include "broker/replication/machine/leader_machine.h"
 #include "broker/replication/machine/limits.h"
@@ -32,6 +33,7 @@ struct Replicator::Parts {
   FollowerMachine follower{context, pacer};
   StallWatch stalls{context};
   StatusExchange statuses{context, stalls};
+  EpochConfirmer confirmer{context, statuses};
   protocol::Instant tick_at = {};
   std::uint64_t report_count = 0;
 
@@ -80,6 +82,7 @@ struct Replicator::Parts {
         if (is_replaced(replica)) return propose(replica, std::nullopt);
         if (!replica.term.started) take_up_duty(replica);
         kind = leader.step(replica);
+        confirmer.step(replica);
         break;
       case Role::kFollower:
         kind = follower.step(replica);
@@ -191,6 +194,9 @@ struct Replicator::Parts {
 
   static bool receive(BrokerId /*peer*/, const StreamHello& /*hello*/) { return true; }
   static bool receive(BrokerId /*peer*/, const StreamHeartbeat& /*heartbeat*/) { return true; }
+  static bool receive(BrokerId /*peer*/, const StreamClock& /*clock*/) { return true; }
+  bool receive(BrokerId peer, const StreamConfirm& request) { return confirmer.receive(peer, request); }
+  bool receive(BrokerId peer, const StreamConfirmed& response) { return confirmer.receive(peer, response); }
 
   bool receive(BrokerId peer, const StreamStatus& status) {
     statuses.receive(peer, status);
@@ -463,6 +469,8 @@ std::vector<ReportedLeader> Replicator::reported_leaders() const {
       leaders.push_back({key, replica.term.reported_leader, replica.term.reported_epoch});
   return leaders;
 }
+
+EpochConfirmer& Replicator::confirmer() { return parts_->confirmer; }
 
 const PeerContacts& Replicator::contacts() const { return parts_->context.contacts; }
 

@@ -15,6 +15,8 @@
 
 namespace braid::broker {
 
+class EpochConfirmer;
+
 /// What the Replicator has found out about its own broker.
 struct ReplicatorHealth {
   Freshness freshness = Freshness::kCurrent;
@@ -74,6 +76,8 @@ class Replicator {
   [[nodiscard]] bool receive(BrokerId peer, const StreamMessage& message);
   /// Reports periodically whether the peer responds to a request outside the stream, as coordinators need it to.
   void probed(BrokerId peer, bool responded);
+  /// A request to it is an event like the others.
+  EpochConfirmer& confirmer();
 
   // -- the local log
 

@@ -47,6 +47,8 @@ struct FollowerProgress {
   storage::Offset lag_target = kNoReplicaOffset;  // the leader's log end at `lag_since`, until it is acknowledged
   protocol::Instant lag_since = {};
   protocol::Instant awaited_until = {};  // see kJoinWaitMax
+  std::int64_t asked_round = 0;          // see EpochConfirmer
+  std::int64_t confirmed_round = 0;
   std::vector<BufferedBatch> buffered = {};
 };
 
@@ -78,6 +80,8 @@ struct TrackedReplica {
     std::int32_t announced_epoch = -1;
     BrokerId reported_leader = kNoBroker;  // a peer has reported that this one leads instead, in this leader epoch
     std::int32_t reported_epoch = -1;
+    std::int64_t requested_round = 0;  // see EpochConfirmer
+    std::int64_t confirmed_round = 0;
 
     // -- a voter's
     protocol::Instant vote_by = {};  // it waits for more voters until then at most

@@ -9,6 +9,7 @@
 #include "protocol/wire/frame.h"
 #include "protocol/wire/reader.h"
 #include "protocol/wire/writer.h"
+#include "storage/clock/limits.h"
 
 namespace braid::broker {
 namespace {
@@ -17,8 +18,10 @@ using protocol::ByteView;
 using storage::EpochStart;
 using storage::LeaderEpoch;
 using storage::Offset;
+using ClockGap = storage::AgeClock::Jump;
 
 constexpr std::size_t kEpochStartBytes = 12;
+constexpr std::size_t kClockGapBytes = 25;
 /// Leaves space for arithmetic on any offset that is accepted.
 constexpr Offset kStreamOffsetMax{std::int64_t{1} << 62};
 
@@ -55,6 +58,11 @@ auto fields(OneOf<StreamSlow> auto& m) { return std::tie(m.session, m.latency_ms
 auto fields(OneOf<StreamHandOver> auto& m) {
   return std::tie(m.session, m.partition_epoch, m.is_drained, m.leaves_isr);
 }
+auto fields(OneOf<StreamConfirm, StreamConfirmed> auto& m) { return std::tie(m.session, m.round); }
+auto fields(OneOf<ClockGap> auto& m) { return std::tie(m.offset_ms, m.to_ms, m.waited_ms, m.spans_restart); }
+auto fields(OneOf<StreamClock> auto& m) { return std::tie(m.now_ms, m.running_since_ms, m.knows_past, m.gaps); }
+
+bool is_clock_value(std::int64_t ms) { return ms >= -storage::kClockValueMsMax && ms <= storage::kClockValueMsMax; }
 
 // What must hold for a decoded structure, beyond what holds for its fields.
 bool is_valid(const auto&) { return true; }
@@ -70,6 +78,13 @@ bool is_valid(const DiskLatencies& m) {
 bool is_valid(const StreamStatus& m) { return m.unreachable_leaders >= 0; }
 bool is_valid(const StreamNewEpoch& m) { return m.leader >= kNoBroker; }
 bool is_valid(const StreamSlow& m) { return m.latency_ms >= 0; }
+bool is_valid(const ClockGap& m) {
+  return m.offset_ms < 0 && m.offset_ms > -storage::kMeasuredGapMsMax && is_clock_value(m.to_ms) && m.waited_ms >= 0 &&
+         is_clock_value(m.waited_ms);
+}
+bool is_valid(const StreamClock& m) {
+  return is_clock_value(m.now_ms) && is_clock_value(m.running_since_ms) && m.gaps.size() <= storage::kClockJumpsMax;
+}
 bool is_valid(const StreamOpen& m) {
   const auto out_of_order = [](const EpochStart& a, const EpochStart& b) {
     return a.epoch >= b.epoch || a.start > b.start;
@@ -87,6 +102,7 @@ struct FieldSizer {
     size_bytes += sizeof(std::uint32_t) + epochs.size() * kEpochStartBytes;
   }
   void add(const BrokerIds& ids) { size_bytes += sizeof(std::uint32_t) + ids.size() * sizeof(BrokerId); }
+  void add(const std::vector<ClockGap>& gaps) { size_bytes += sizeof(std::uint32_t) + gaps.size() * kClockGapBytes; }
   void add(const auto& value) {
     if constexpr (requires { fields(value); }) {
       std::apply([&](const auto&... each) { (add(each), ...); }, fields(value));
@@ -140,6 +156,7 @@ struct FieldReader {
   }
   void read(std::vector<EpochStart>& epochs) { read_list(epochs, kEpochStartBytes); }
   void read(BrokerIds& ids) { read_list(ids, sizeof(BrokerId)); }
+  void read(std::vector<ClockGap>& gaps) { read_list(gaps, kClockGapBytes); }
   void read_list(auto& list, std::size_t element_bytes) {
     const std::size_t count = in.u32();
     if (count > in.remaining() / element_bytes) return in.fail();

@@ -60,7 +60,10 @@ TEST(StreamCodec, DecodesEachTypeOnlyAtItsExactLength) {
       {StreamStatus{12, true, {-1, 2000, -1, 30}, 1, true, true, {2, 7}}, 44},
       {StreamNewEpoch{kSession, 12, 3}, 41},
       {StreamSlow{kSession, 2000}, 33},
-      {StreamHandOver{kSession, 3, true, false}, 35}};
+      {StreamHandOver{kSession, 3, true, false}, 35},
+      {StreamConfirm{kSession, 4}, 37},
+      {StreamConfirmed{kSession, 4}, 37},
+      {StreamClock{900'000, 800'000, true, {{-700'000, 800'000, 100'000, true}}}, 47}};
   ASSERT_EQ(by_type.size(), std::variant_size_v<StreamMessage>);
   for (std::size_t type = 0; type < by_type.size(); ++type) {
     SCOPED_TRACE(type);

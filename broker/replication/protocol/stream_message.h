@@ -7,6 +7,7 @@
 #include "broker/cluster/model/partition_state.h"
 #include "protocol/base/bytes.h"
 #include "storage/batches/batch_loan.h"
+#include "storage/clock/age_clock.h"
 #include "storage/types.h"
 
 /// The messages between two brokers. docs/internals/formats/replication_stream.md has their encoding. Byte views are
@@ -167,10 +168,32 @@ struct StreamHandOver {
   bool leaves_isr = false;  // as in ReplicaProposal
 };
 
+// The following messages need FeatureLevel::kManyTopics.
+
+/// Leader: asks whether the receiver knows a later epoch than the session's. The session number is 0.
+struct StreamConfirm {
+  ReplicaSession session = {};
+  std::int64_t round = 0;
+};
+
+/// Follower: it knew no later epoch when the StreamConfirm of this round arrived.
+struct StreamConfirmed {
+  ReplicaSession session = {};
+  std::int64_t round = 0;
+};
+
+/// The sender's wall clock, and what it knows about gaps in time.
+struct StreamClock {
+  std::int64_t now_ms = 0;
+  std::int64_t running_since_ms = 0;
+  bool knows_past = false;                         // otherwise it may have had gaps that are not listed
+  std::vector<storage::AgeClock::Jump> gaps = {};  // those for which it waits, oldest first
+};
+
 /// The index of an alternative is its type on the wire.
 using StreamMessage =
     std::variant<StreamHello, StreamHeartbeat, StreamOpen, StreamOpened, StreamReopen, StreamAppend, StreamAdvance,
                  StreamReset, StreamProducers, StreamCommit, StreamAck, StreamChunkEnd, StreamChunkAck, StreamTrim,
-                 StreamStatus, StreamNewEpoch, StreamSlow, StreamHandOver>;
+                 StreamStatus, StreamNewEpoch, StreamSlow, StreamHandOver, StreamConfirm, StreamConfirmed, StreamClock>;
 
 }  // namespace braid::broker

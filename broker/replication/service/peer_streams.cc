@@ -76,6 +76,12 @@ void PeerStreams::flush() {
     if (link.stream != nullptr) link.stream->flush();
 }
 
+void PeerStreams::broadcast(const StreamMessage& message) {
+  for (const auto& [peer, link] : links_)
+    if (link.stream != nullptr) link.stream->send(message);
+  flush();
+}
+
 void PeerStreams::close(BrokerId peer, std::string_view reason) {
   Link& link = links_[peer];
   if (link.stream == nullptr) return;
@@ -236,6 +242,8 @@ asio::awaitable<Result<void>> PeerStreams::deliver_messages(MessageStream& strea
       yielded_at = lane_.clock().now();
       continue;
     }
+    if (const auto* const clock = std::get_if<StreamClock>(message); clock != nullptr && options_.on_clock)
+      options_.on_clock(peer, *clock);
     while (link.stream.get() == &stream && !replicator_.receive(peer, *message)) {
       options_.on_events();
       co_await lane_.moved_by(lane_.clock().now() + kStreamStallRetry);

@@ -33,6 +33,8 @@ class PeerStreams {
     std::function<void()> on_events;
     /// The stream to this process broke, and its port now refuses connections.
     std::function<void(BrokerId, BrokerEpoch)> on_peer_down;
+    /// Receives these messages in addition to the Replicator. May be empty.
+    std::function<void(BrokerId, const StreamClock&)> on_clock;
     /// False while a broker of an earlier release may run. It would audit all later requests on a probed connection.
     std::function<bool()> may_probe;
   };
@@ -49,6 +51,7 @@ class PeerStreams {
   /// Null if there is no stream.
   MessageStream* find(BrokerId peer) const;
   void flush();
+  void broadcast(const StreamMessage& message);
   /// Does not notify the Replicator.
   void close(BrokerId peer, std::string_view reason);
 

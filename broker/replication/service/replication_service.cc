@@ -134,6 +134,7 @@ void ReplicationService::start(BrokerEpoch epoch, std::function<asio::io_context
                                         .next_loop = std::move(next_loop),
                                         .on_events = [this] { flush_soon(); },
                                         .on_peer_down = std::move(on_peer_down),
+                                        .on_clock = on_clock_,
                                         .may_probe = [this] { return has_feature(FeatureLevel::kPartialFailures); }});
   for (HostedStore* const store : registry_.stores().all()) progressed(*store);
   // The earlier listeners have closed the store's replicas. Catch-up for the others must not wait for its writes.
@@ -366,6 +367,12 @@ void ReplicationService::removed(Partition& partition) {
   watermarks_unsaved_ = true;
 }
 
+asio::awaitable<protocol::Result<void>> ReplicationService::confirm_epoch(const Partition& partition,
+                                                                          protocol::Instant deadline) {
+  flush_soon();
+  return confirmations_.await(replicator_->confirmer().request(partition.replica()->key()), deadline);
+}
+
 void ReplicationService::watermarks_changed(const ReplicaKey& key, const ReplicaWatermarks& watermarks) {
   watermarks_unsaved_ = true;
   logs_.replica(key).set_watermarks(watermarks);
@@ -400,6 +407,7 @@ void ReplicationService::flush() {
   const protocol::Instant now = lane_.clock().now();
   const protocol::Instant due = replicator_->flush(now);
   streams_->flush();
+  confirmations_.release(replicator_->confirmer());
   follow_health(replicator_->health());
   const PeerContacts& contacts = replicator_->contacts();
   if (std::exchange(contacts_version_, contacts.version()) != contacts.version() && on_contacts_)

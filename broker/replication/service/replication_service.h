@@ -16,6 +16,7 @@
 #include "broker/partition/replication_hooks.h"
 #include "broker/replication/machine/replicator.h"
 #include "broker/replication/service/damage_watch.h"
+#include "broker/replication/service/epoch_confirmations.h"
 #include "broker/replication/service/full_replicas.h"
 #include "broker/replication/service/high_watermark_file.h"
 #include "broker/replication/service/log_copies.h"
@@ -41,6 +42,10 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
              std::function<void(BrokerId, BrokerEpoch)> on_peer_down);
   /// Before start(). The listener is called when the reachability of other brokers may have changed.
   void on_contacts(std::function<void(const PeerContacts&)> listener) { on_contacts_ = std::move(listener); }
+  /// Before start().
+  void on_clock(std::function<void(BrokerId, const StreamClock&)> listener) { on_clock_ = std::move(listener); }
+  /// Sends it on every stream. Once started.
+  void broadcast(const StreamClock& clock) { streams_->broadcast(clock); }
   /// With several data directories, call it periodically once started. The replicas in the `full` stores hand over,
   /// and stay out of the ISRs.
   void report_full(StoreMask full);
@@ -66,6 +71,8 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
   void start_moved(Partition& partition) override;
   void found_corrupt(const Partition& partition, storage::Offset offset) override;
   void removed(Partition& partition) override;
+  boost::asio::awaitable<protocol::Result<void>> confirm_epoch(const Partition& partition,
+                                                               protocol::Instant deadline) override;
 
   // ReplicatorHost and BrokerStatuses
   void send(BrokerId peer, const StreamMessage& message) override;
@@ -114,6 +121,7 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
   LogCopies copies_;
   DamageWatch damage_watch_;
   FullReplicas full_replicas_{lane_, metadata_};
+  EpochConfirmations confirmations_{lane_, metadata_};
   StoreMask full_stores_ = 0;
   std::optional<Replicator> replicator_;  // these two exist once started
   std::optional<PeerStreams> streams_;
@@ -127,6 +135,7 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
   std::uint64_t sent_reassigned_bytes_ = 0;
   std::uint64_t failed_proposals_ = 0;
   std::function<void(const PeerContacts&)> on_contacts_;
+  std::function<void(BrokerId, const StreamClock&)> on_clock_;
   std::uint64_t contacts_version_ = 0;
   bool flush_posted_ = false;
   bool committing_ = false;
