@@ -6,9 +6,11 @@
 //   the top from 2 on, at the group from 8 on.
 // - 5 leader epoch; 9 a member's id and epoch, which a consumer group checks: UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH; 10
 //   topics are named by id: UNKNOWN_TOPIC_ID.
-// - 7 require_stable: UNSTABLE_OFFSET_COMMIT for a partition with an offset in an open transaction (KIP-447).
+// - 7 require_stable: UNSTABLE_OFFSET_COMMIT for a partition with an offset in an open transaction (KIP-447). In a
+//   cluster, the coordinator also confirms that it has no successor, or returns a retriable error.
 #include "broker/api/handlers.h"
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -194,9 +196,16 @@ std::size_t partition_count_of(const ToldGroup& group) {
   return count;
 }
 
+/// What the groups of one request share.
+struct FetchScope {
+  protocol::Instant deadline;
+  std::map<std::shared_ptr<const CoordinatorLog>, ErrorCode> confirmations = {};  // one holds for the whole request
+};
+
 /// The result lives in `arena`.
 boost::asio::awaitable<ToldGroup> fetch_group(Node& node, const KeptRequest<OffsetFetchRequest>& request,
-                                              AskedGroup asked, protocol::Arena& arena, protocol::Instant deadline) {
+                                              AskedGroup asked, protocol::Arena& arena, FetchScope& scope) {
+  const protocol::Instant deadline = scope.deadline;
   ToldGroup told{asked.id};
   GroupCoordinator::Access access;
   access.error = ErrorCode::kGroupAuthorizationFailed;
@@ -210,6 +219,11 @@ boost::asio::awaitable<ToldGroup> fetch_group(Node& node, const KeptRequest<Offs
     told.topics = asked.topics ? offsets.asked(*asked.topics, asked.id, known) : offsets.all(asked.id, known);
     const ErrorCode fenced = access.log->machine().offsets().check_fetch(asked.id, asked.member_id, asked.member_epoch);
     told.error_code = co_await access.log->committed_by(deadline);
+    if (told.error_code == ErrorCode::kNone && request.message.require_stable) {
+      const auto entry = scope.confirmations.try_emplace(access.log);
+      if (entry.second) entry.first->second = co_await access.log->confirm_epoch(deadline);
+      told.error_code = entry.first->second;
+    }
     if (told.error_code == ErrorCode::kNone) told.error_code = fenced;
   }
   if (told.error_code == ErrorCode::kNone) co_return told;
@@ -219,7 +233,8 @@ boost::asio::awaitable<ToldGroup> fetch_group(Node& node, const KeptRequest<Offs
 }
 
 boost::asio::awaitable<void> fetch_one(Node& node, std::unique_ptr<KeptRequest<OffsetFetchRequest>> request) {
-  auto fetching = fetch_group(node, *request, asked_group(request->message), request->arena, node.groups.deadline());
+  FetchScope scope{node.groups.deadline()};
+  auto fetching = fetch_group(node, *request, asked_group(request->message), request->arena, scope);
   const ToldGroup told = co_await std::move(fetching);
   const auto respond = [&] {
     OffsetFetchResponse response;
@@ -233,9 +248,9 @@ boost::asio::awaitable<void> fetch_one(Node& node, std::unique_ptr<KeptRequest<O
 boost::asio::awaitable<void> fetch_many(Node& node, std::unique_ptr<KeptRequest<OffsetFetchRequest>> request) {
   PiecewiseResponse response(node, request->head, OffsetFetchResponse(), request->message.groups.size());
   protocol::Arena arena(request_arena_bytes_max());
-  const protocol::Instant deadline = node.groups.deadline();
+  FetchScope scope{node.groups.deadline()};
   for (const OffsetFetchRequest::Group& group : request->message.groups) {
-    auto fetching = fetch_group(node, *request, asked_group(group), arena, deadline);
+    auto fetching = fetch_group(node, *request, asked_group(group), arena, scope);
     const ToldGroup told = co_await std::move(fetching);
     if (arena.exhausted()) co_return request->refuse_as_too_large();
     auto adding = response.add(OffsetFetchResponse{.groups = {&told, 1}});

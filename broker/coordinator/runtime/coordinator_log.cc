@@ -6,6 +6,7 @@
 #include "broker/coordinator/runtime/limits.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/partition_errc.h"
+#include "broker/partition/replication_hooks.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/wake.h"
 #include "protocol/base/check.h"
@@ -197,6 +198,14 @@ asio::awaitable<ErrorCode> CoordinatorLog::committed_by(protocol::Instant deadli
   lane().deadlines().add(commit, deadline);
   co_await commit.wake.wait();
   co_return commit.outcome;
+}
+
+asio::awaitable<ErrorCode> CoordinatorLog::confirm_epoch(protocol::Instant deadline) {
+  if (has_resigned()) co_return ErrorCode::kNotCoordinator;
+  ReplicationHooks* const replication = context_.registry.stores().replication();
+  if (replication == nullptr) co_return ErrorCode::kNone;
+  const Result<void> confirmed = co_await replication->confirm_epoch(*partition_, deadline);
+  co_return coordinator_error(confirmed.error());
 }
 
 asio::awaitable<bool> CoordinatorLog::committed() {

@@ -107,6 +107,9 @@ class CoordinatorLog : public std::enable_shared_from_this<CoordinatorLog> {
   boost::asio::awaitable<bool> committed();
   /// The same for a waiter, which may be notified during the call. Destroying it cancels the wait.
   void await_committed(CommitWaiter& waiter);
+  /// Succeeds only if no successor existed at the time of the call, so that the state includes all that was committed
+  /// before. A response that waits for no record of its own proves nothing about that. Fails like committed_by().
+  boost::asio::awaitable<protocol::ErrorCode> confirm_epoch(protocol::Instant deadline);
 
  protected:
   LaneServices& lane() const { return context_.registry.lane(); }
