@@ -9,9 +9,11 @@
 
 #include "broker/cluster/service/clean_shutdown.h"
 #include "broker/logging/log.h"
+#include "broker/metadata/applied_metadata.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/runtime/thread_plan.h"
 #include "broker/security/sasl/authentication.h"
+#include "storage/clock/cleaner_state.h"
 #include "storage/relocation/catalog_check.h"
 
 namespace braid::broker {
@@ -57,6 +59,7 @@ asio::awaitable<std::string> ClusterMember::start_metadata(std::string cluster_i
     if (store->parts().directory->lost_synced_data) damaged.push_back(&files_of(*store));
   std::string problem = co_await service_.start_metadata(std::move(cluster_id_if_new), !damaged.empty());
   if (!problem.empty()) co_return problem;
+  await_peers_if_new();
   // The new store id is durable now, and keeps the replicas out of sync from here on.
   for (storage::FileSystem* const files : damaged) {
     if (const auto forgotten = storage::forget_catalog_rebuild(*files); forgotten.has_error())
@@ -64,6 +67,29 @@ asio::awaitable<std::string> ClusterMember::start_metadata(std::string cluster_i
           {{"cause", forgotten.error().message()}});
   }
   co_return problem;
+}
+
+/// The wait is saved before the registration, after which the directory no longer counts as new.
+void ClusterMember::await_peers_if_new() {
+  const auto image = parts_.metadata.image();
+  const BrokerRegistration* const previous = image->cluster->find(parts_.node.facts.node_id);
+  if (!image->cluster->has_feature(FeatureLevel::kManyTopics) ||
+      (previous != nullptr && previous->store_id == parts_.metadata.applied().membership()->store_id))
+    return;
+  parts_.lane.ages().await_peers();
+  storage::FileSystem& files = files_of(parts_.stores.metadata_store());
+  auto state = storage::CleanerState::load(files);
+  if (state.has_error()) return;  // the cleaner reports that, and begins a hold
+  state->clock.add_unmeasured_gap();
+  if (const auto saved = state->save(files); saved.has_error())
+    log(LogLevel::kWarning, "cluster", "cannot write cleaner-state; the cleaner will try again",
+        {{"cause", saved.error().message()}});
+}
+
+void ClusterMember::report_clock() {
+  const auto report =
+      clock_.tick(parts_.lane.ages(), *parts_.metadata.image()->cluster, parts_.directories.is_holding());
+  if (report) replication_.broadcast(*report);
 }
 
 asio::awaitable<std::string> ClusterMember::register_broker() {
@@ -87,6 +113,9 @@ void ClusterMember::start(EventLoops& loops, std::function<void(bool)> set_servi
                           std::function<void()> force_reconnects) {
   replication_.on_contacts(
       [this](const PeerContacts& contacts) { service_.report_peers(contacts.silent(), contacts.is_isolated()); });
+  replication_.on_clock([this](BrokerId peer, const StreamClock& report) {
+    clock_.receive(parts_.lane.ages(), *parts_.metadata.image()->cluster, peer, report);
+  });
   const auto next_stream_loop = [&loops, count = std::size_t{0}]() mutable -> asio::io_context& {
     return loops[ThreadPlan::other_loop(count++, loops.size())];
   };
@@ -99,6 +128,7 @@ void ClusterMember::start(EventLoops& loops, std::function<void(bool)> set_servi
     replication_.report_full(parts_.directories.full_stores());
     notify(!service_.has_withdrawn());
     replication_.report_membership();
+    report_clock();
     keep_credential_stored();
     logins_.update(*parts_.metadata.image()->cluster);
     const ReplicatorHealth& health = replication_.health();

@@ -12,6 +12,7 @@
 #include "broker/http/metrics_snapshot.h"
 #include "broker/node_parts.h"
 #include "broker/peer/login_check.h"
+#include "broker/replication/service/cluster_clock.h"
 #include "broker/replication/service/replication_service.h"
 #include "broker/runtime/event_loops.h"
 #include "broker/security_startup.h"
@@ -50,6 +51,8 @@ class ClusterMember {
   void mark_clean_shutdown() const;
 
  private:
+  void await_peers_if_new();
+  void report_clock();
   void report_disk();
   void keep_credential_stored();
 
@@ -58,6 +61,7 @@ class ClusterMember {
   ClusterService service_;
   LoginCheck logins_;
   BrokerCredential credential_;
+  ClusterClock clock_{parts_.node.facts.node_id, parts_.lane.ages()};
   std::uint64_t reconnect_count_ = 0;
 };
 

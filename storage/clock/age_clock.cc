@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdlib>
+#include <functional>
 #include <iterator>
 #include <optional>
 #include <utility>
@@ -36,6 +37,14 @@ void merge_closest_jumps(std::vector<AgeClock::Jump>& jumps) {
 
 }  // namespace
 
+bool AgeClock::Jump::is_unmeasured() const { return offset_ms <= -kMeasuredGapMsMax; }
+
+void AgeClock::State::add_unmeasured_gap() {
+  std::erase_if(jumps, std::mem_fn(&Jump::is_unmeasured));
+  jumps.insert(jumps.begin(), {.offset_ms = -kUnmeasuredGapMs, .to_ms = now_ms, .spans_restart = true});
+  if (jumps.size() > kClockJumpsMax) merge_closest_jumps(jumps);
+}
+
 AgeClock::AgeClock(State last_run, protocol::WallTime wall, protocol::Instant now)
     : state_(std::move(last_run)), at_(now), has_past_(true) {
   const auto move_to = [this](std::int64_t to_ms) {
@@ -55,6 +64,19 @@ void AgeClock::inherit(State last_run) {
   state_.jumps.insert(state_.jumps.begin(), continued.jumps.begin(), continued.jumps.end());
   while (state_.jumps.size() > kClockJumpsMax) merge_closest_jumps(state_.jumps);
   forget_finished();
+}
+
+bool AgeClock::awaits_peers() const { return std::ranges::any_of(state_.jumps, &Jump::is_unmeasured); }
+
+void AgeClock::join(const std::vector<Jump>& gaps) {
+  std::erase_if(state_.jumps, std::mem_fn(&Jump::is_unmeasured));
+  state_.jumps.insert(state_.jumps.begin(), gaps.begin(), gaps.end());
+  while (state_.jumps.size() > kClockJumpsMax) merge_closest_jumps(state_.jumps);
+  forget_finished();
+}
+
+void AgeClock::drop_gaps() {
+  std::erase_if(state_.jumps, [](const Jump& jump) { return jump.offset_ms < 0; });
 }
 
 void AgeClock::advance(protocol::WallTime wall, protocol::Instant now) {

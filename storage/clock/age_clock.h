@@ -21,6 +21,7 @@ class AgeClock {
     std::int64_t waited_ms = 0;
     bool spans_restart = false;  // the offset includes a downtime of unknown length
     bool operator==(const Jump&) const = default;
+    bool is_unmeasured() const;
   };
   /// The timestamps from `first_ms` to `last_ms` may come from a clock that was ahead by `error_ms`.
   struct Correction {
@@ -35,6 +36,8 @@ class AgeClock {
     std::vector<Jump> jumps = {};
     std::vector<Correction> corrections = {};
     bool operator==(const State&) const = default;
+    /// See AgeClock::await_peers().
+    void add_unmeasured_gap();
   };
 
   /// A clock without a past.
@@ -45,6 +48,13 @@ class AgeClock {
 
   /// A clock that began without a past takes over the waits that follow from another directory's last run.
   void inherit(State last_run);
+  /// Begins the wait for a gap of unknown length, for a cluster member that has lost its past.
+  void await_peers() { state_.add_unmeasured_gap(); }
+  bool awaits_peers() const;
+  /// Replaces that wait with those for the gaps of another broker.
+  void join(const std::vector<Jump>& gaps);
+  /// Ends the waits for all gaps.
+  void drop_gaps();
   /// Moves to the present. `now` must not decrease.
   void advance(protocol::WallTime wall, protocol::Instant now);
   /// Sets log.cleaner.grace.ms, which is unlimited until the first call. A wait that this ends does not resume.

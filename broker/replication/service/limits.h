@@ -67,6 +67,9 @@ inline constexpr std::chrono::seconds kCopyProgressInterval{10};
 inline constexpr std::uint64_t kDiscardedBytesMax = std::uint64_t{1} << 30;
 inline constexpr int kDiscardedRetriesMax = 300;
 
+/// How often brokers tell each other about their clocks.
+inline constexpr std::chrono::seconds kClockReportInterval{1};
+
 /// Enough for two million partitions.
 inline constexpr std::uint64_t kHighWatermarkFileBytesMax = std::uint64_t{64} << 20;
 

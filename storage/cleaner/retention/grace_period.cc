@@ -53,7 +53,7 @@ GracePeriod::Change GracePeriod::update(AgeClock latest, std::int64_t grace_ms) 
     change.jump_ms += step_ms;
     report_jump(step_ms, false);
   }
-  if (ages_.gap_ms() > before.gap_ms()) is_announced_ = false;
+  if (ages_.gap_ms() > before.gap_ms() || ages_.awaits_peers() != before.awaits_peers()) is_announced_ = false;
 
   change.has_ended = ages_.gap_ms() < before.gap_ms();
   if (hold_) hold_->elapsed_ms += elapsed_ms;
@@ -65,7 +65,7 @@ GracePeriod::Change GracePeriod::update(AgeClock latest, std::int64_t grace_ms) 
   if (is_first || change.jump_ms != 0 || change.has_ended || is_save_due() ||
       ages_.state().corrections != before.state().corrections)
     save();
-  if (change.has_ended && left_ms() == 0)
+  if (change.has_ended && left_ms() == 0 && !is_unreported(before))
     access_.host().report(CleanerHost::Severity::kInfo,
                           "the grace period has ended: retention, compaction and offset expiry follow the clock");
   return change;
@@ -93,6 +93,10 @@ void GracePeriod::finish() {
   ages_.advance(clock_.wall_now(), clock_.now());
   if (hold_) hold_->elapsed_ms += whole_ms_between(updated, ages_.instant());
   save();
+}
+
+bool GracePeriod::is_unreported(const AgeClock& ages) const {
+  return ages.awaits_peers() && !hold_ && uptime_ms_ < kUnreportedPeerWaitMs;
 }
 
 bool GracePeriod::is_save_due() const {
@@ -135,6 +139,11 @@ void GracePeriod::report_cause() {
         "cleaner-state was missing or damaged, as after an upgrade; retention and compaction are on hold for "
         "existing topics for another " +
             minutes_text(grace_ms_ - hold_->elapsed_ms) + ", and no group offsets expire. " + kGraceAdvice);
+  if (ages_.awaits_peers())
+    access_.host().report(
+        CleanerHost::Severity::kWarning,
+        "this broker has a new data directory, and has not learned from the other brokers whether the "
+        "cluster was down for long. Check that they run and that all clocks agree within a minute");
   if (ages_.gap_ms() > 0)
     access_.host().report(CleanerHost::Severity::kWarning,
                           "a long downtime or a jump of the clock does not count toward the age of records, offsets "
@@ -145,7 +154,7 @@ void GracePeriod::report_cause() {
 }
 
 Result<void> GracePeriod::report(const Survey& survey, Retention& retention) {
-  if (left_ms() == 0) return protocol::ok();
+  if (left_ms() == 0 || is_unreported(ages_)) return protocol::ok();
   CleanerHost& host = access_.host();
   if (access_.disk_pressure().eager && pressure_warning_.admit(1, uptime_ms_))
     host.report(CleanerHost::Severity::kWarning,

@@ -51,6 +51,8 @@ class GracePeriod {
  private:
   /// Returns the jump since the last run, and fails only during shutdown. The saved state can change `latest`.
   Result<std::int64_t> load(const std::set<TopicId>& existing, AgeClock& latest);
+  /// Whether the clock only waits briefly for the other brokers, as at the first start of every cluster member.
+  bool is_unreported(const AgeClock& ages) const;
   bool is_save_due() const;
   void save();
   void report_jump(std::int64_t jump_ms, bool is_at_start);

@@ -62,6 +62,22 @@ TEST_P(ClockGap, ALowerRetentionShortensTheWaitAndSizeLimitsDoNotWait) {
   EXPECT_EQ(records(1), 0);
 }
 
+TEST_P(ClockGap, AWaitForThePeersIsSavedAndLoggedOnlyIfItLasts) {
+  world.create(1, {{.retention = {.ms = kDay}}});
+  fill(1, 3, 10);
+  world.ages().await_peers();
+  world.clean(kMinute / 2);
+  EXPECT_EQ(world.messages, "");
+  restart();
+  world.clean(2 * kMinute);
+  EXPECT_TRUE(world.ages().awaits_peers());
+  EXPECT_TRUE(has_logged("has not learned from the other brokers")) << world.messages;
+  world.ages().join({});
+  world.clean();
+  restart();
+  EXPECT_EQ(world.ages().gap_ms(), 0);
+}
+
 TEST_P(ClockGap, DiskPressureIsLoggedAndDoesNotEndTheWait) {
   world.create(1, {{.retention = {.ms = 7 * kDay}}});
   fill(1, 3, 10);
