@@ -80,6 +80,23 @@ class ShareFetchReads : public testing::Test {
     send();
     return receive();
   }
+  /// Creates the topic "wide", and adds all of its partitions to the session in one fetch.
+  void fetch_wide_topic(std::size_t count) {
+    const protocol::Uuid wide = create_topic(node_, "wide", static_cast<std::int32_t>(count));
+    std::vector<protocol::AlterShareGroupOffsetsRequest::Partition> starts(count);
+    std::vector<ShareFetchRequest::FetchPartition> partitions(count);
+    for (std::size_t index = 0; index < partitions.size(); ++index)
+      starts[index].partition_index = partitions[index].partition_index = static_cast<std::int32_t>(index);
+    const protocol::AlterShareGroupOffsetsRequest::Topic reset{"wide", starts};
+    const protocol::AlterShareGroupOffsetsRequest request{"g", {&reset, 1}};
+    ASSERT_EQ(node_.ask<protocol::AlterShareGroupOffsetsResponse>(request, 0).error_code, ErrorCode::kNone);
+    const ShareFetchRequest::FetchTopic topic{wide, partitions};
+    ShareFetchRequest adding = request_;
+    adding.topics = {&topic, 1};
+    node_.send(frame_of(adding, kVersion));
+    ++request_.share_session_epoch;
+    receive();
+  }
 
   CountingStore store_;
   GroupNode node_{quick({{"share.coordinator.state.topic.num.partitions", "1"}}), &store_};
@@ -134,20 +151,7 @@ TEST_F(ShareFetchReads, StopsWaitingForMemoryAtItsDeadline) {
 
 TEST_F(ShareFetchReads, AWideSessionLooksOnlyAtThePartitionsThatHaveNews) {
   constexpr std::int32_t kWideCount = 4 * kIdleSharePartitionsRecheckedMax;
-  const protocol::Uuid wide = create_topic(node_, "wide", kWideCount);
-  std::vector<protocol::AlterShareGroupOffsetsRequest::Partition> starts(kWideCount);
-  std::vector<ShareFetchRequest::FetchPartition> partitions(kWideCount);
-  for (std::size_t index = 0; index < partitions.size(); ++index)
-    starts[index].partition_index = partitions[index].partition_index = static_cast<std::int32_t>(index);
-  const protocol::AlterShareGroupOffsetsRequest::Topic reset{"wide", starts};
-  const protocol::AlterShareGroupOffsetsRequest request{"g", {&reset, 1}};
-  ASSERT_EQ(node_.ask<protocol::AlterShareGroupOffsetsResponse>(request, 0).error_code, ErrorCode::kNone);
-  const ShareFetchRequest::FetchTopic topic{wide, partitions};
-  ShareFetchRequest adding = request_;
-  adding.topics = {&topic, 1};
-  node_.send(frame_of(adding, kVersion));
-  ++request_.share_session_epoch;
-  receive();
+  fetch_wide_topic(kWideCount);
 
   const protocol::Bytes batch = batch_of_values({"a"});
   const ShareSessions::Session session = node_.node().share_sessions.find("g", "m");
@@ -156,6 +160,19 @@ TEST_F(ShareFetchReads, AWideSessionLooksOnlyAtThePartitionsThatHaveNews) {
     EXPECT_EQ(acquire(), (Counts{{index, 1}}));
     EXPECT_LE(session->active.size(), 1U);
   }
+}
+
+TEST_F(ShareFetchReads, ManyNewPartitionsAreLoadedBySeveralFetches) {
+  fetch_wide_topic(kSharePartitionsAttachedAtOnceMax + 10);
+  const ShareSessions::Session session = node_.node().share_sessions.find("g", "m");
+  const auto count_waiting = [&] {
+    return std::ranges::count_if(session->partitions,
+                                 [](const auto& each) { return each.second.partition == nullptr; });
+  };
+  EXPECT_EQ(count_waiting(), 10);
+  send(0);
+  receive();
+  EXPECT_EQ(count_waiting(), 0);
 }
 
 }  // namespace

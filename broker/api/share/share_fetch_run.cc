@@ -72,12 +72,19 @@ void ShareFetchRun::survey() {
   session_->recheck_next_partitions();
   ConsumedPartitions& active = session_->active;
   bool has_usable = active.size() < session_->partitions.size();
+  std::size_t attached_count = 0;
   for (auto next = active.begin(); next != active.end();) {
+    if (attached_count == kSharePartitionsAttachedAtOnceMax) {
+      must_respond_ = true;  // the client's next fetch continues with the rest
+      break;
+    }
     const ConsumedPartition id = *next++;
     ShareSession::Entry& entry = session_->partitions.at(id);
     if (!entry.is_fetched) continue;
     const std::size_t candidates_before = candidates_.size();
+    const bool was_attached = entry.partition != nullptr;
     const ErrorCode error = survey_partition(*image, id, entry);
+    if (!was_attached && entry.partition != nullptr) ++attached_count;
     has_usable = has_usable || error == ErrorCode::kNone;
     if (error == ErrorCode::kNone) {
       if (candidates_.size() == candidates_before && !entry.is_unreported) active.erase(id);

@@ -20,6 +20,8 @@ inline constexpr std::chrono::seconds kIdleRevalidationInterval{60};
 
 /// Partitions of one share session, including unknown ones. Each takes about 150 bytes.
 inline constexpr std::size_t kShareSessionPartitionsMax = 100'000;
+/// One fetch starts to load this many of its session's new partitions, which takes the lane a few milliseconds.
+inline constexpr std::size_t kSharePartitionsAttachedAtOnceMax = 1024;
 /// The idle partitions of a session that a fetch checks each time it looks for records.
 inline constexpr std::size_t kIdleSharePartitionsRecheckedMax = 64;
 /// Kafka's clients use 22 or 36 characters, and Kafka accepts no more.
