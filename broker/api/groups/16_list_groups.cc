@@ -17,6 +17,7 @@
 #include "broker/api/groups/group_request.h"
 #include "broker/api/later.h"
 #include "broker/config/value.h"
+#include "broker/runtime/pacer.h"
 #include "protocol/messages/16_list_groups.h"
 
 namespace braid::broker {
@@ -40,8 +41,13 @@ bool takes(std::span<const std::string_view> filter, std::string_view word, Read
 
 boost::asio::awaitable<void> list(Node& node, std::unique_ptr<KeptRequest<ListGroupsRequest>> request) {
   const ListGroupsRequest& asked = request->message;
+  const Permissions& permissions = request->client.permissions;
+  const bool sees_all = permissions.allows(AclOperation::kDescribe, kClusterResource);
   ListGroupsResponse response;
-  std::vector<ListedGroup> listed;
+  std::vector<std::vector<ListedGroup>> listed;  // by log; `told` points into the groups
+  std::vector<ListGroupsResponse::ListedGroup> told;
+  std::map<std::pair<GroupState, GroupType>, bool> wanted;  // the filters may be long, so they are read once
+  Pacer pacer;
   const protocol::Instant deadline = node.groups.deadline();
   const auto logs = node.groups.logs();
   for (const auto& each : logs) {
@@ -50,26 +56,23 @@ boost::asio::awaitable<void> list(Node& node, std::unique_ptr<KeptRequest<ListGr
       response.error_code = ErrorCode::kCoordinatorLoadInProgress;
       continue;
     }
-    std::vector<ListedGroup> some = log.machine().groups().list();
+    const std::vector<ListedGroup>& some = listed.emplace_back(log.machine().groups().list());
     const ErrorCode error = co_await log.committed_by(deadline);
     if (error != ErrorCode::kNone) {
       // Clients do not retry this request after NOT_COORDINATOR.
       response.error_code = error == ErrorCode::kNotCoordinator ? ErrorCode::kCoordinatorNotAvailable : error;
       continue;
     }
-    listed.insert(listed.end(), std::make_move_iterator(some.begin()), std::make_move_iterator(some.end()));
-  }
-  std::vector<ListGroupsResponse::ListedGroup> told;
-  std::map<std::pair<GroupState, GroupType>, bool> wanted;  // the filters may be long, so they are read once
-  const bool sees_all = request->client.permissions.allows(AclOperation::kDescribe, kClusterResource);
-  for (const ListedGroup& group : listed) {
-    if (!sees_all && !request->client.permissions.allows(AclOperation::kDescribe, group_resource(group.group_id)))
-      continue;
-    const auto [match, is_new] = wanted.try_emplace({group.state, group.type});
-    if (is_new)
-      match->second =
-          takes(asked.states_filter, name_of(group.state), trimmed) && takes(asked.types_filter, name_of(group.type));
-    if (match->second) told.push_back({group.group_id, group.protocol_type, name_of(group.state), name_of(group.type)});
+    for (const ListedGroup& group : some) {
+      if (pacer.due()) co_await pacer.yield();
+      if (!sees_all && !permissions.allows(AclOperation::kDescribe, group_resource(group.group_id))) continue;
+      const auto [match, is_new] = wanted.try_emplace({group.state, group.type});
+      if (is_new)
+        match->second =
+            takes(asked.states_filter, name_of(group.state), trimmed) && takes(asked.types_filter, name_of(group.type));
+      if (match->second)
+        told.push_back({group.group_id, group.protocol_type, name_of(group.state), name_of(group.type)});
+    }
   }
   response.groups = told;
   request->reply(response);
