@@ -65,11 +65,13 @@ void AclSet::add(const Acl& acl) {
   entry->acl.resource_name = text.substr(0, acl.resource_name.size());
   entry->acl.principal = text.substr(acl.resource_name.size(), acl.principal.size());
   entry->acl.host = text.substr(text.size() - acl.host.size());
+  by_principal_.put(entry);
   index_.put(std::move(entry));
 }
 
 void AclSet::remove(const Acl& acl) {
   if (acl.permission == AclPermission::kDeny && contains(acl)) --denial_count_;
+  by_principal_.erase(acl);
   index_.erase(acl);
 }
 
@@ -79,6 +81,12 @@ std::vector<Acl> AclSet::find(const AclFilter& filter) const {
                         filter.resource_name;
   const Acl first = is_exact ? Acl{filter.resource_type, filter.pattern_type, *filter.resource_name} : Acl{};
   std::vector<Acl> found;
+  if (!is_exact && filter.principal) {
+    for (auto at = by_principal_.from({.principal = *filter.principal});
+         at != by_principal_.end() && (*at)->acl.principal == filter.principal; ++at)
+      if (filter.matches((*at)->acl)) found.push_back((*at)->acl);
+    return found;
+  }
   for (auto at = index_.from(first); at != index_.end() && (!is_exact || first.has_pattern_of((*at)->acl)); ++at)
     if (filter.matches((*at)->acl)) found.push_back((*at)->acl);
   return found;

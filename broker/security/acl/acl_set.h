@@ -58,6 +58,9 @@ class AclSet {
     static Key key(const Entry& entry) { return entry.acl; }
     static bool less(Key a, Key b) { return a < b; }
   };
+  struct PrincipalOrder : EntryOrder {
+    static bool less(Key a, Key b) { return a.principal != b.principal ? a.principal < b.principal : a < b; }
+  };
   struct Evaluation;
 
   void apply_all(AclResource resource, Evaluation& evaluation) const;
@@ -65,6 +68,7 @@ class AclSet {
   void apply_prefixes(AclResource resource, Evaluation& evaluation) const;
 
   SharedIndex<Entry, EntryOrder> index_;
+  SharedIndex<Entry, PrincipalOrder> by_principal_;
   std::size_t denial_count_ = 0;
 };
 

@@ -1,6 +1,5 @@
 #include "broker/security/acl/authorizer.h"
 
-#include <algorithm>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -104,8 +103,12 @@ bool Permissions::denies(AclOperation operation, AclResource resource) const {
 
 bool Permissions::denies_any(AclOperation operation, ResourceType type) const {
   if (unrestricted()) return false;
-  return std::ranges::any_of(subject_->acls->find({.resource_type = type, .permission = AclPermission::kDeny}),
-                             [&](const Acl& acl) { return denies(operation, {type, acl.resource_name}); });
+  for (const std::string_view principal : {std::string_view(subject_->principal), kWildcardPrincipal}) {
+    const AclFilter denials{.resource_type = type, .principal = principal, .permission = AclPermission::kDeny};
+    for (const Acl& acl : subject_->acls->find(denials))
+      if (denies(operation, {type, acl.resource_name})) return true;
+  }
+  return false;
 }
 
 bool Permissions::allows_any(AclOperation operation, ResourceType type) const {
