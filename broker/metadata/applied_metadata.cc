@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "broker/metadata/limits.h"
 #include "broker/metadata/local_replicas.h"
+#include "broker/metadata/security_image.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/stored_partitions.h"
 #include "broker/runtime/spawn.h"
@@ -95,6 +97,10 @@ Result<void> check_space_for_partitions(const MetadataDecision& decision, Hosted
   return protocol::ok();
 }
 
+bool is_large(const MetadataImage& image) {
+  return image.partition_count + image.security->acls->size() + image.resources.size() > kSnapshotItemsOnLaneMax;
+}
+
 }  // namespace
 
 AppliedMetadata::AppliedMetadata(PartitionRegistry& registry, const Config& broker)
@@ -121,11 +127,12 @@ asio::awaitable<std::string> AppliedMetadata::open_replicas() {
 }
 
 Result<storage::LogPosition> AppliedMetadata::append(const MetadataDecision& decision) {
+  if (compacting_) return make_error_code(storage::StorageErrc::not_yet);
   TRY_DO(check_space_for_partitions(decision, registry_.stores().metadata_store(), replicas_->backlog_size()));
   TRY(const auto end,
       partition_.append(frame_metadata(decision, MetadataExtent::kUpdate, std::nullopt), purpose_of(decision)));
   replay_decision(state_, decision);
-  if (partition_.needs_compaction()) compact();
+  if (partition_.needs_compaction()) spawn(lane_.loop(), compact());
   publish(MetadataExtent::kUpdate);
   return end;
 }
@@ -148,6 +155,7 @@ MetadataDecision AppliedMetadata::decide_on(MetadataState& tentative, const Deci
 
 asio::awaitable<Result<void>> AppliedMetadata::copy(std::vector<MetadataRecord> records, MetadataExtent extent,
                                                     ClusterMembership member) {
+  while (compacting_) co_await lane_.moved();
   protocol::check(!copying_, "metadata is copied by one coroutine at a time");
   MetadataState next = extent == MetadataExtent::kSnapshot ? empty_ : state_;
   const auto replayed = extent == MetadataExtent::kSnapshot ? next.replay_all(records) : next.replay_change(records);
@@ -159,7 +167,7 @@ asio::awaitable<Result<void>> AppliedMetadata::copy(std::vector<MetadataRecord> 
   if (written.has_error()) co_return written.error();
   state_ = std::move(next);
   membership_ = member;
-  if (partition_.needs_compaction()) compact();
+  if (partition_.needs_compaction()) spawn(lane_.loop(), compact());
   publish(extent);
   co_await update_outdated_topics();
   co_return protocol::ok();
@@ -208,14 +216,31 @@ void AppliedMetadata::announce_late_replicas(const std::set<protocol::Uuid>& ids
   for (const MetadataListener& listener : listeners_) listener({*current, *current, topics});
 }
 
+asio::awaitable<void> AppliedMetadata::with_snapshot(std::function<void(std::vector<MetadataRecord>)> use) {
+  const MetadataState state = state_;
+  const auto encode = [&] { use(state.all_records()); };
+  if (!is_large(*state.image())) co_return encode();
+  co_await registry_.stores().metadata_store().disk().threads().finish(lane_.loop(), encode);
+}
+
 bool AppliedMetadata::renew() {
+  if (compacting_) return true;
   if (copying_ || !partition_.has_space_to_compact()) return false;
-  compact();
+  spawn(lane_.loop(), compact());
   return true;
 }
 
-void AppliedMetadata::compact() {
-  partition_.compact(frame_metadata(state_.all_records(), MetadataExtent::kSnapshot, membership_));
+asio::awaitable<void> AppliedMetadata::compact() {
+  if (copying_ || std::exchange(compacting_, true)) co_return;
+  std::vector<StoredMetadataRecord> live;
+  const auto frame = [&live, member = membership_](std::vector<MetadataRecord> records) {
+    live = frame_metadata(std::move(records), MetadataExtent::kSnapshot, member);
+  };
+  auto framing = with_snapshot(frame);
+  co_await std::move(framing);
+  co_await partition_.compact(std::move(live));
+  compacting_ = false;
+  lane_.wake_moved();
 }
 
 }  // namespace braid::broker

@@ -3,6 +3,7 @@
 #include <atomic>
 #include <boost/asio/awaitable.hpp>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -75,7 +76,8 @@ class AppliedMetadata {
   /// Tells the listeners of replicas of these topics that were opened after the change that assigned them.
   void announce_late_replicas(const std::set<protocol::Uuid>& ids);
 
-  /// On a single broker: appends a decision as one batch and applies it. Fails like HostedStore::reserve().
+  /// On a single broker: appends a decision as one batch and applies it. Fails like HostedStore::reserve(), and with
+  /// not_yet during a compaction.
   protocol::Result<storage::LogPosition> append(const MetadataDecision& decision);
 
   /// Passes a changed default on to the topics that append() left outdated, and lets the lane's other work run in
@@ -89,12 +91,15 @@ class AppliedMetadata {
   boost::asio::awaitable<protocol::Result<void>> copy(std::vector<MetadataRecord> records, MetadataExtent extent,
                                                       ClusterMembership member);
 
+  /// Passes the records of the current state to `use`. If they are many, both run on another thread.
+  boost::asio::awaitable<void> with_snapshot(std::function<void(std::vector<MetadataRecord>)> use);
+
   /// See MetadataLog::renew().
   bool renew();
 
  private:
   void publish(MetadataExtent extent);
-  void compact();
+  boost::asio::awaitable<void> compact();
 
   PartitionRegistry& registry_;
   LaneServices& lane_ = registry_.lane();
@@ -114,6 +119,7 @@ class AppliedMetadata {
   std::atomic<bool> outdated_{false};
   bool started_ = false;
   bool copying_ = false;
+  bool compacting_ = false;  // changes wait, because the snapshot would undo them
   bool backend_available_ = true;
 };
 

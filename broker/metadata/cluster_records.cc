@@ -178,14 +178,14 @@ MetadataRecord record_of_replication_defaults(const ReplicationPolicy& defaults)
                                             defaults.unclean_election});
 }
 
-void append_partition_records(const protocol::Uuid& topic, const PartitionsByIndex& partitions,
+void append_partition_records(const protocol::Uuid& topic, std::span<const IndexedPartition> partitions,
                               std::vector<MetadataRecord>& records) {
   for (auto next = partitions.begin(); next != partitions.end();) {
     std::vector<PartitionGroup> groups;
     std::unordered_map<const PartitionImage*, std::size_t, ByPartitionValue, ByPartitionValue> group_of;
     for (std::size_t count = 0; next != partitions.end() && count < kPartitionsPerRecordMax; ++next, ++count) {
-      const auto [found, is_new] = group_of.try_emplace(next->second.get(), groups.size());
-      if (is_new) groups.push_back({next->second.get()});
+      const auto [found, is_new] = group_of.try_emplace(next->second, groups.size());
+      if (is_new) groups.push_back({next->second});
       groups[found->second].indexes.push_back(next->first);
     }
     std::vector<StoredGroup> stored(groups.size());
@@ -202,9 +202,9 @@ void append_cluster_records(const MetadataImage& image, std::vector<MetadataReco
   for (const auto& entry : image.cluster->brokers) records.push_back(record_of_broker(entry.second));
   if (image.replication_defaults) records.push_back(record_of_replication_defaults(*image.replication_defaults));
   for (const auto& topic : image.by_name) {
-    PartitionsByIndex partitions;
+    std::vector<IndexedPartition> partitions;
     for (const std::int32_t index : topic->partitions.changed_since({}))
-      partitions.emplace_hint(partitions.end(), index, topic->partitions.image(index));
+      partitions.emplace_back(index, topic->partitions.image(index).get());
     append_partition_records(topic->id, partitions, records);
   }
 }

@@ -1,8 +1,9 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
+#include <span>
+#include <utility>
 #include <vector>
 
 #include "broker/cluster/controller/leadership.h"
@@ -23,10 +24,10 @@ MetadataRecord record_of_feature_level(FeatureLevel level);
 MetadataRecord record_of_feature(std::string_view name, std::int16_t level, std::int64_t update_count);
 MetadataRecord record_of_replication_defaults(const ReplicationPolicy& defaults);
 
-using PartitionsByIndex = std::map<std::int32_t, PartitionTable::Pointer>;
+using IndexedPartition = std::pair<std::int32_t, const PartitionImage*>;
 
 /// Appends the records that set these partitions. A state that several of them have is written once.
-void append_partition_records(const protocol::Uuid& topic, const PartitionsByIndex& partitions,
+void append_partition_records(const protocol::Uuid& topic, std::span<const IndexedPartition> partitions,
                               std::vector<MetadataRecord>& records);
 /// Appends the records that restore the brokers and partitions of `image`. They must follow those of its topics.
 void append_cluster_records(const MetadataImage& image, std::vector<MetadataRecord>& records);

@@ -2,9 +2,11 @@
 
 #include <gtest/gtest.h>
 
+#include <map>
 #include <set>
 
 #include "broker/metadata/config_rules.h"
+#include "broker/metadata/limits.h"
 #include "broker/metadata/partition_changes.h"
 #include "broker/metadata/service/cluster_decisions.h"
 #include "broker/metadata/state.h"
@@ -171,6 +173,33 @@ TEST_F(ClusterRecords, APassOverAllPartitionsNeverGoesBack) {
   EXPECT_TRUE(cursor.at_start());
   for (const auto& records : commits) apply(records);
   EXPECT_TRUE(reconcile_cluster(*state_.image()).empty());
+}
+
+TEST_F(ClusterRecords, APassThatChangesNothingStillTakesShortSteps) {
+  create("orders", 10'000);
+  apply(reconcile_cluster(*state_.image()));  // the replication defaults
+  for (const auto pass : {reconcile_cluster, balance_leaders}) {
+    PartitionCursor cursor;
+    EXPECT_TRUE(pass(*state_.image(), &cursor).empty());
+    EXPECT_EQ(cursor.index, kPartitionsExaminedPerStepMax);
+    EXPECT_TRUE(pass(*state_.image(), &cursor).empty());
+    EXPECT_TRUE(cursor.at_start());
+  }
+}
+
+TEST_F(ClusterRecords, ALargeTopicIsSpreadEvenly) {
+  for (const BrokerId id : {4, 5, 6, 7}) set_alive(id, true);
+  create("orders", 21'000);
+  std::map<BrokerId, int> leaders;
+  std::map<BrokerId, int> replicas;
+  for (std::int32_t index = 0; index < topic().partition_count; ++index) {
+    ++leaders[topic().partitions.find(index)->leader];
+    for (const BrokerId id : topic().partitions.find(index)->replicas) ++replicas[id];
+  }
+  for (BrokerId id = 1; id <= 7; ++id) {
+    EXPECT_EQ(leaders[id], 3'000);
+    EXPECT_NEAR(replicas[id], 9'000, 21);  // by one for each repetition
+  }
 }
 
 TEST_F(ClusterRecords, TenThousandPartitionsAndTheirFailoverStayCompact) {

@@ -20,6 +20,16 @@ inline constexpr std::chrono::seconds kReplicaRetryInterval{1};
 /// smallest log file.
 inline constexpr std::size_t kPartitionsPerRecordMax = 1024;
 
+/// A larger topic repeats the assignment of about this many partitions, which is balanced in itself. Placing each of
+/// 100,000 partitions would take the lane tens of milliseconds.
+inline constexpr std::size_t kPlacedPartitionsMin = 1024;
+
+/// One step of the controller's pass examines at most this many partitions, in a few milliseconds.
+inline constexpr std::size_t kPartitionsExaminedPerStepMax = 8192;
+
+/// A snapshot of more partitions, ACLs and configured resources than this is encoded on another thread than the lane's.
+inline constexpr std::size_t kSnapshotItemsOnLaneMax = 2048;
+
 /// Keeps a decision about many partitions below half of etcd's request limit of 1.5 MiB.
 inline constexpr std::size_t kPartitionChangesPerCommitMax = 4096;
 

@@ -12,6 +12,7 @@
 #include "broker/partition/read/planned_reads.h"
 #include "broker/partition/stored_partitions.h"
 #include "broker/partition/write_retry.h"
+#include "broker/runtime/spawn.h"
 #include "protocol/records/record_batch_builder.h"
 #include "storage/errors.h"
 
@@ -109,13 +110,20 @@ bool MetadataPartition::has_space_to_compact() {
   return space.has_value() || space.error() == make_error_code(StorageErrc::too_large);
 }
 
-void MetadataPartition::compact(Records live) {
+asio::awaitable<void> MetadataPartition::compact(std::vector<StoredMetadataRecord> records) {
+  constexpr std::size_t kRecordsPerTurn = 8 * kMetadataRecordsAtOnceMax;
+  std::span<StoredMetadataRecord> live = records;
   const Offset start = partition_->view().end;
   bytes_since_compaction_ = 0;
-  while (!live.empty()) {
-    const Records batch = first_batch(live);
+  for (std::size_t in_turn = 0; !live.empty();) {
+    const std::span<StoredMetadataRecord> batch = live.first(first_batch(live).size());
     if (append(batch, storage::Purpose::kUpkeep).has_error()) break;
+    for (StoredMetadataRecord& record : batch) record.value = protocol::Bytes();  // freeing all at once takes long
     live = live.subspan(batch.size());
+    in_turn += batch.size();
+    if (in_turn < kRecordsPerTurn) continue;
+    in_turn = 0;
+    co_await yield_to(lane_.loop());
   }
   compacted_bytes_ = std::exchange(bytes_since_compaction_, 0);
   // The trim takes effect when it is synced, after the new records. If it finds no space, the next compaction trims.

@@ -3,6 +3,7 @@
 #include <boost/asio/awaitable.hpp>
 #include <cstdint>
 #include <span>
+#include <vector>
 
 #include "broker/metadata/stored_metadata.h"
 #include "broker/partition/partition_registry.h"
@@ -29,8 +30,9 @@ class MetadataPartition {
 
   bool needs_compaction() const;
   bool has_space_to_compact();
-  /// Appends the live records and drops all earlier ones. If space runs out, the earlier ones stay.
-  void compact(Records live);
+  /// Appends the live records and drops all earlier ones. If space runs out, the earlier ones stay. It yields between
+  /// the batches of a large snapshot, and nothing else may be appended until it returns.
+  boost::asio::awaitable<void> compact(std::vector<StoredMetadataRecord> records);
   std::int64_t live_bytes() const { return compacted_bytes_ + bytes_since_compaction_; }
 
  private:

@@ -59,7 +59,12 @@ void PartitionChanges::set(const TopicImage& topic, std::int32_t index, Partitio
 bool PartitionChanges::full() const { return count_ >= kPartitionChangesPerCommitMax; }
 
 std::vector<MetadataRecord> PartitionChanges::records(std::vector<MetadataRecord> preceding) const {
-  for (const auto& [topic, partitions] : topics_) append_partition_records(topic, partitions, preceding);
+  for (const auto& [topic, changed] : topics_) {
+    std::vector<IndexedPartition> partitions;
+    partitions.reserve(changed.size());
+    for (const auto& [index, partition] : changed) partitions.emplace_back(index, partition.get());
+    append_partition_records(topic, partitions, preceding);
+  }
   return preceding;
 }
 

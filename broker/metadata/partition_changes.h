@@ -32,7 +32,7 @@ class PartitionChanges {
  private:
   const PartitionImage* current(const TopicImage& topic, std::int32_t index) const;
 
-  std::map<protocol::Uuid, PartitionsByIndex> topics_;
+  std::map<protocol::Uuid, std::map<std::int32_t, PartitionTable::Pointer>> topics_;
   std::size_t count_ = 0;
 };
 

@@ -4,7 +4,9 @@
 #include <string>
 #include <vector>
 
+#include "broker/directories/placement/pending_replicas.h"
 #include "broker/metadata/limits.h"
+#include "broker/metadata/partition_changes.h"
 #include "broker/runtime/spawn.h"
 #include "broker/testing/test_metadata.h"
 #include "storage/testing/memory_store.h"
@@ -19,6 +21,29 @@ class MetadataBackendContract : public testing::TestWithParam<std::string> {
     broker.reset();
     broker = std::make_unique<TestMetadata>(store, GetParam() == "etcd" ? &server : nullptr, TestMetadata::Options{});
     ASSERT_EQ(broker->start(), "");
+  }
+  /// The topic "t<number>", whose partitions are all on this broker.
+  MetadataDecision large_topic(int number, std::size_t partition_count) const {
+    TopicImage topic;
+    topic.id = TestMetadata::topic_id(number);
+    const auto count = static_cast<std::int32_t>(partition_count);
+    PartitionChanges changes;
+    for (std::int32_t index = 0; index < count && broker->metadata.clustered(); ++index)
+      changes.set(topic, index, {.replicas = {1}, .isr = {1}, .leader = 1});
+    return changes.records(records_of_topic(topic.id, std::string("t").append(std::to_string(number)), count, {}));
+  }
+  /// Commits the records, and returns the largest number of partitions that one turn of the lane opened or closed.
+  std::size_t largest_step_of(const MetadataDecision& records) {
+    const auto outcome = broker->submit(broker->metadata.commit([&] { return records; }));
+    std::size_t largest = 0;
+    while (!*outcome) {
+      const std::size_t before = broker->registry.partition_count();
+      broker->loop.context().run_one();
+      const std::size_t after = broker->registry.partition_count();
+      largest = std::max(largest, std::max(before, after) - std::min(before, after));
+    }
+    EXPECT_FALSE(broker->finish(outcome));
+    return largest;
   }
   bool is_stored(int topic) const { return store.find(TestMetadata::topic_id(topic), storage::QueueId{0}).has_value(); }
 
@@ -77,6 +102,42 @@ TEST_P(MetadataBackendContract, AChangedDefaultReachesAllTopicsInSeveralTurnsBef
   EXPECT_EQ(std::ranges::count_if(image->by_id,
                                   [](const auto& topic) { return topic->settings->rules.batch_bytes_max == 2000; }),
             kTopicCount);
+}
+
+TEST_P(MetadataBackendContract, TheReplicasOfALargeTopicAreCreatedAndRemovedInShortTurns) {
+  constexpr std::size_t kPartitions = 3 * PendingReplicas::kPerRoundMax + 1;
+  const std::size_t others = broker->registry.partition_count();
+  broker->metadata.listen([&](const MetadataChange& change) {
+    EXPECT_TRUE(change.after.partition_count == 0 || change.after.partition_count == kPartitions);
+  });
+  EXPECT_EQ(largest_step_of(large_topic(1, kPartitions)), PendingReplicas::kPerRoundMax);
+  EXPECT_EQ(broker->registry.partition_count(), others + kPartitions);
+  EXPECT_EQ(largest_step_of({record_of_removal(TestMetadata::topic_id(1))}), PendingReplicas::kPerRoundMax);
+  EXPECT_EQ(broker->registry.partition_count(), others);
+}
+
+TEST_P(MetadataBackendContract, ALargeSnapshotIsWrittenInSeveralTurnsAndUndoesNoChange) {
+  constexpr std::size_t kGroups = 10'000;
+  const auto group_config = [](std::size_t number, std::string_view value) {
+    return record_of_config(ConfigResource::kGroup, std::to_string(number), "key", value);
+  };
+  MetadataDecision records;
+  for (std::size_t number = 0; number < kGroups; ++number) records.push_back(group_config(number, "old"));
+  ASSERT_FALSE(broker->commit([&] { return records; }));
+
+  ASSERT_TRUE(broker->metadata.renew());
+  const auto changed =
+      broker->submit(broker->metadata.commit([&] { return MetadataDecision{group_config(9, "new")}; }));
+  while (!*changed) {
+    const storage::Offset before = broker->metadata.log().view().end;
+    broker->loop.context().run_one();
+    EXPECT_LT(broker->metadata.log().view().end.value - before.value, std::int64_t{kGroups});
+  }
+  EXPECT_FALSE(broker->finish(changed));
+  restart();
+  EXPECT_GT(broker->metadata.log().view().start.value, 0);
+  EXPECT_EQ(broker->metadata.image()->resources.size(), kGroups);
+  EXPECT_EQ(broker->metadata.image()->own_configs(ConfigResource::kGroup, "9")->at("key"), "new");
 }
 
 TEST_P(MetadataBackendContract, ADecisionMayBeLargerThanAnEtcdRequest) {

@@ -219,9 +219,13 @@ bool EtcdBackend::is_stuck() const {
 
 asio::awaitable<void> EtcdBackend::write_snapshot() {
   bytes_since_snapshot_ = 0;
-  const HistoryPosition position = head().position;
-  const std::vector<MetadataRecord> records = applied_.state().all_records();
-  const auto written = co_await history_.write_snapshot(position, records);
+  PreparedSnapshot snapshot;
+  const auto prepare = [this, &snapshot, position = head().position](const std::vector<MetadataRecord>& records) {
+    snapshot = history_.prepare_snapshot(position, records);
+  };
+  auto preparing = applied_.with_snapshot(prepare);
+  co_await std::move(preparing);
+  const auto written = co_await history_.write_snapshot(snapshot);
   writing_snapshot_ = false;
   if (written.has_error())
     log(LogLevel::kWarning, "metadata", "failed to write a snapshot; the next one will make up for it",

@@ -186,8 +186,15 @@ EtcdHistory::Task<HistoryAppend> EtcdHistory::append(const PreparedEntry& entry)
   co_return HistoryAppend{true, response->revision, requested_pause(response->found[0], writer_id_)};
 }
 
+PreparedSnapshot EtcdHistory::prepare_snapshot(HistoryPosition position, Records records) const {
+  PreparedSnapshot snapshot{position};
+  snapshot.value = pack(position.index, position.hash, records, snapshot.parts);
+  return snapshot;
+}
+
 // The entries since the previous snapshot stay, so that a broker that is slightly behind need not load this one.
-EtcdHistory::Task<void> EtcdHistory::write_snapshot(HistoryPosition position, Records records) {
+EtcdHistory::Task<void> EtcdHistory::write_snapshot(const PreparedSnapshot& snapshot) {
+  const HistoryPosition position = snapshot.position;
   const EtcdGet get_snapshot{{key(kSnapshotKey)}};
   const auto found = co_await get(get_snapshot);
   if (found.has_error()) co_return found.error();
@@ -203,13 +210,12 @@ EtcdHistory::Task<void> EtcdHistory::write_snapshot(HistoryPosition position, Re
   if (entries.has_error()) co_return entries.error();
   if (entries->found[0].empty()) co_return make_error_code(MetadataErrc::diverged);
 
-  std::vector<EtcdPut> parts;
   EtcdTransaction transaction;
   transaction.conditions.push_back({key(kSnapshotKey), found->front().value});
   transaction.conditions.push_back({entry_key(position), entries->found[0].front().create_revision});
-  transaction.then.emplace_back(EtcdPut{key(kSnapshotKey), pack(position.index, position.hash, records, parts)});
+  transaction.then.emplace_back(EtcdPut{key(kSnapshotKey), snapshot.value});
   if (const auto added = add_deletion(entries->found[1], transaction); added.has_error()) co_return added.error();
-  const auto response = co_await execute_with_parts(transaction, parts);
+  const auto response = co_await execute_with_parts(transaction, snapshot.parts);
   if (response.has_error()) co_return response.error();
   if (!response->succeeded || !compact_etcd_) co_return protocol::ok();
   const auto compacted = co_await etcd_.compact(found->front().mod_revision);

@@ -30,6 +30,13 @@ struct PreparedEntry {
   std::vector<EtcdPut> parts = {};
 };
 
+/// A snapshot that is ready to be written.
+struct PreparedSnapshot {
+  HistoryPosition position = {};
+  std::string value = {};
+  std::vector<EtcdPut> parts = {};
+};
+
 struct HistoryAppend {
   bool committed = false;
   std::int64_t revision = 0;          // of the append, if it is known
@@ -63,8 +70,10 @@ class EtcdHistory {
   /// Appends the entry if the head is unchanged. A repeated call finds out whether an earlier one was committed.
   Task<HistoryAppend> append(const PreparedEntry& entry);
 
+  /// Any thread.
+  PreparedSnapshot prepare_snapshot(HistoryPosition position, Records records) const;
   /// Stores a snapshot and deletes the entries that the previous one covers. Does nothing if there is a newer one.
-  Task<void> write_snapshot(HistoryPosition position, Records records);
+  Task<void> write_snapshot(const PreparedSnapshot& snapshot);
   /// Starts a new history at a higher index, unless the head differs from `expected`.
   Task<void> replace(const std::optional<HistoryHead>& expected, const HistoryHead& head, Records records);
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "broker/cluster/controller/placement.h"
+#include "broker/metadata/limits.h"
 #include "broker/metadata/partition_changes.h"
 #include "broker/metadata/topics/replica_assignment.h"
 
@@ -19,11 +20,12 @@ PartitionChanges apply_to_all_partitions(const MetadataImage& image, PartitionCu
                                          const PartitionRule& rule) {
   const PartitionCursor from = cursor != nullptr ? std::exchange(*cursor, {}) : PartitionCursor{};
   PartitionChanges changes;
+  std::size_t examined = 0;
   for (auto next = image.by_name.from(from.topic); next != image.by_name.end(); ++next) {
     const TopicImage* const topic = next->get();
     const ReplicationPolicy policy = replication_policy(image, *topic);
     for (std::int32_t index = topic->name == from.topic ? from.index : 0; index < topic->partition_count; ++index) {
-      if (changes.full()) {
+      if (changes.full() || (cursor != nullptr && ++examined > kPartitionsExaminedPerStepMax)) {
         if (cursor != nullptr) *cursor = {topic->name, index};
         return changes;
       }
@@ -61,9 +63,9 @@ std::vector<MetadataRecord> reconcile_cluster(const MetadataImage& image, Partit
       apply_to_all_partitions(image, cursor, [&](const PartitionState& state, const ReplicationPolicy& policy) {
         return reconcile_partition(state, policy, *image.cluster);
       });
-  if (changes.full()) return changes.records();
-  for (const auto& topic : image.by_name)
-    if (is_internal_topic(topic->name)) grow_internal_topic(image, *topic, changes);
+  if (changes.full() || (cursor != nullptr && !cursor->at_start())) return changes.records();
+  for (auto next = image.by_name.from("__"); next != image.by_name.end() && (*next)->name.starts_with("__"); ++next)
+    if (is_internal_topic((*next)->name)) grow_internal_topic(image, **next, changes);
   return changes.records();
 }
 

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <map>
-#include <memory>
 
 #include "broker/cluster/controller/placement.h"
 #include "broker/metadata/cordoning.h"
+#include "broker/metadata/limits.h"
 #include "broker/metadata/partition_changes.h"
 
 namespace braid::broker {
@@ -100,19 +100,26 @@ void append_new_partitions(const MetadataImage& image, const TopicImage& topic, 
                            std::vector<MetadataRecord>& records) {
   if (!image.clustered() || topic.settings->view) return;
   const ReplicationPolicy policy = replication_policy(image, topic);
+  const BrokerIds excluded = excluded_brokers(image, topic.name);
   // Continuing the rotation of earlier topics spreads many small topics as evenly as a large one.
-  ReplicaPlacer placer(*image.cluster, image.partition_count, excluded_brokers(image, topic.name));
-  std::map<BrokerIds, PartitionTable::Pointer> by_replicas;
-  PartitionsByIndex partitions;
+  ReplicaPlacer placer(*image.cluster, image.partition_count, excluded);
+  const auto factor = static_cast<std::size_t>(added.replication_factor);
+  const std::size_t cycle = std::max<std::size_t>(active_brokers_except(image, excluded).size(), 1) *
+                            static_cast<std::size_t>(std::max<std::int64_t>(added.replication_factor - 1, 1));
+  const std::size_t period = (kPlacedPartitionsMin + cycle - 1) / cycle * cycle;
+  std::map<BrokerIds, PartitionImage> by_replicas;
+  std::vector<IndexedPartition> partitions;
+  partitions.reserve(static_cast<std::size_t>(added.end - added.begin));
   for (std::int32_t index = added.begin; index < added.end; ++index) {
-    const BrokerIds replicas = added.assignments.empty()
-                                   ? placer.place(static_cast<std::size_t>(added.replication_factor))
-                                   : added.assignments[static_cast<std::size_t>(index - added.begin)];
-    PartitionTable::Pointer& shared = by_replicas[replicas];
-    if (shared == nullptr)
-      shared = std::make_shared<const PartitionImage>(
-          PartitionImage{initial_partition_state(replicas, policy, *image.cluster)});
-    partitions.emplace_hint(partitions.end(), index, shared);
+    const std::size_t number = partitions.size();
+    if (added.assignments.empty() && number >= period) {
+      partitions.emplace_back(index, partitions[number - period].second);
+      continue;
+    }
+    const auto [entry, is_new] =
+        by_replicas.try_emplace(added.assignments.empty() ? placer.place(factor) : added.assignments[number]);
+    if (is_new) entry->second.state = initial_partition_state(entry->first, policy, *image.cluster);
+    partitions.emplace_back(index, &entry->second);
   }
   append_partition_records(topic.id, partitions, records);
 }
