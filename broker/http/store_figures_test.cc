@@ -12,6 +12,7 @@
 #include "broker/http/limits.h"
 #include "broker/runtime/spawn.h"
 #include "broker/testing/narrow_store.h"
+#include "broker/testing/test_commits.h"
 #include "broker/testing/test_groups.h"
 
 namespace braid::broker::store_figures_test {

@@ -116,7 +116,11 @@ protocol::Bytes produce_frame_for_each(const BatchesByPartition& batches, const 
   data.reserve(batches.size());
   for (const auto& [index, batch] : batches) data.push_back({.index = index, .records = batch});
   const ProduceRequest::TopicProduceData topic{.name = to.topic, .partition_data = data};
-  return frame_of(ProduceRequest{.acks = to.acks, .timeout_ms = to.timeout_ms, .topic_data = {&topic, 1}}, to.version);
+  return frame_of(ProduceRequest{.transactional_id = to.transactional_id,
+                                 .acks = to.acks,
+                                 .timeout_ms = to.timeout_ms,
+                                 .topic_data = {&topic, 1}},
+                  to.version);
 }
 
 std::vector<Produced> decode_each_produced(protocol::ByteView body, std::int16_t version) {

@@ -9,7 +9,7 @@
 
 #include "broker/testing/narrow_store.h"
 #include "broker/testing/test_requests.h"
-#include "protocol/messages/00_produce.h"
+#include "protocol/messages/api.h"
 #include "protocol/records/record_batch.h"
 #include "protocol/testing/test_batches.h"
 #include "protocol/wire/writer.h"
@@ -270,22 +270,14 @@ TEST(Produce, PacksWithTheCodecOfTheTopic) {
 /// One batch for each partition of t from 0 on, in one request.
 std::vector<ErrorCode> produce_together(TestNode& node, const std::vector<Bytes>& batches,
                                         std::optional<std::string_view> transactional_id = std::nullopt) {
-  std::vector<protocol::ProduceRequest::PartitionProduceData> partitions(batches.size());
-  for (std::size_t i = 0; i < batches.size(); ++i) {
-    partitions[i].index = static_cast<std::int32_t>(i);
-    partitions[i].records = batches[i];
-  }
-  protocol::ProduceRequest::TopicProduceData topic;
-  topic.name = "t";
-  topic.partition_data = partitions;
-  protocol::ProduceRequest request;
-  request.transactional_id = transactional_id;
-  request.acks = -1;
-  request.timeout_ms = 30'000;
-  request.topic_data = {&topic, 1};
+  constexpr std::int16_t kVersion = 12;
+  BatchesByPartition partitions;
+  for (const Bytes& batch : batches) partitions.emplace_back(static_cast<std::int32_t>(partitions.size()), batch);
+  const Bytes frame = joined(std::get<Reply>(
+      node.exchange(produce_frame_for_each(partitions, {.version = kVersion, .transactional_id = transactional_id}))));
+  const auto body = protocol::ByteView(frame).subspan(reply_header_bytes({protocol::find_api(0), kVersion}));
   std::vector<ErrorCode> errors;
-  const auto response = node.ask<protocol::ProduceResponse>(request, 12);
-  for (const auto& told : response.responses[0].partition_responses) errors.push_back(told.error_code);
+  for (const Produced& result : decode_each_produced(body, kVersion)) errors.push_back(result.error);
   return errors;
 }
 

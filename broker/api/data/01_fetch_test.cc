@@ -13,7 +13,6 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/testing/narrow_store.h"
 #include "broker/testing/test_fetches.h"
-#include "protocol/messages/01_fetch.h"
 #include "protocol/records/record_batch_iterator.h"
 #include "protocol/testing/test_batches.h"
 
@@ -21,8 +20,6 @@ namespace braid::broker::fetch_test {
 namespace {
 
 using protocol::ErrorCode;
-using protocol::FetchRequest;
-using protocol::FetchResponse;
 
 constexpr std::int32_t kLongMs = 600'000;  // a test that waits so long has failed
 

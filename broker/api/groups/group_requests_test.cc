@@ -8,6 +8,7 @@
 #include "broker/api/api_table.h"
 #include "broker/limits.h"
 #include "broker/testing/narrow_store.h"
+#include "broker/testing/test_commits.h"
 #include "broker/testing/test_groups.h"
 #include "protocol/messages/16_list_groups.h"
 #include "protocol/messages/47_offset_delete.h"

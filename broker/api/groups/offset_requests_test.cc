@@ -11,6 +11,7 @@
 
 #include "broker/coordinator/groups/limits.h"
 #include "broker/testing/narrow_store.h"
+#include "broker/testing/test_commits.h"
 #include "broker/testing/test_groups.h"
 #include "protocol/messages/16_list_groups.h"
 #include "protocol/messages/19_create_topics.h"

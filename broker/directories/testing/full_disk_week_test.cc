@@ -13,6 +13,7 @@
 #include "broker/directories/testing/machine/deterministic_threads.h"
 #include "broker/logging/log.h"
 #include "broker/testing/memory_volumes.h"
+#include "broker/testing/test_commits.h"
 #include "broker/testing/test_groups.h"
 #include "protocol/messages/21_delete_records.h"
 #include "protocol/messages/44_incremental_alter_configs.h"
