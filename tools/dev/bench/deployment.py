@@ -12,7 +12,7 @@ from bench.processes import Failed, counter, cpu_seconds, die_with_parent
 from harness.cluster import Cluster, ClusterBroker
 from harness.cluster_admin import Admin
 from harness.http_pages import scrape
-from harness.products import LAYOUT_ONLY, Braid, Product
+from harness.products import LAYOUT_ONLY, Braid, Member, Product
 from harness.server_process import wait_until
 from volume.limits import Model
 from volume.mount import VolumeError, mounted
@@ -37,10 +37,10 @@ class BraidBuild(Braid):
     def __init__(self, program: str, arguments: tuple[str, ...] = ()) -> None:
         super().__init__(os.path.abspath(program), arguments, LAYOUT_ONLY)
 
-    def settings(self, broker: ClusterBroker) -> Settings:
+    def settings(self, broker: Member) -> Settings:
         return {"log.dirs": broker.directory / "data"}
 
-    def command(self, broker: ClusterBroker) -> list[str]:
+    def command(self, broker: Member) -> list[str]:
         return [broker.program, "serve", "--config", str(broker.write_config()), *broker.arguments]
 
 

@@ -10,9 +10,8 @@ from collections.abc import Sequence
 
 from bench.processes import WAIT_SECONDS, Failed, build_file, die_with_parent
 from harness import kafka
-from harness.cluster import ClusterBroker
 from harness.cluster_admin import Admin
-from harness.products import Kafka, Settings
+from harness.products import Kafka, Member, Settings
 
 # bench_lab sets these when it runs the runner again.
 LOOPBACK, LOAD = "BRAID_BENCH_LOOPBACK", "BRAID_BENCH_LOAD"
@@ -69,13 +68,13 @@ class TunedKafka(Kafka):
         super().__init__()
         self._plans: dict[int, list[list[str]]] = {}
 
-    def _words(self, broker: ClusterBroker, kind: str) -> list[str]:
+    def _words(self, broker: Member, kind: str) -> list[str]:
         return [text for key, text in self._plans[broker.id] if key == kind]
 
-    def _command(self, broker: ClusterBroker, kind: str) -> list[str]:
+    def _command(self, broker: Member, kind: str) -> list[str]:
         return ["env", f"--chdir={broker.write_config().parent}", *self._words(broker, kind)]
 
-    def quorum_settings(self, broker: ClusterBroker, voters: Sequence[ClusterBroker]) -> Settings:
+    def quorum_settings(self, broker: Member, voters: Sequence[Member]) -> Settings:
         """An added broker has the plan of the first one, but its own id, role and listeners."""
         index = voters.index(broker) if broker in voters else 0
         ports = [port for voter in voters for port in (voter.port, voter.controller_port)]
@@ -83,13 +82,13 @@ class TunedKafka(Kafka):
         planned = dict(setting.split("=", 1) for setting in self._words(broker, "setting"))
         return planned if broker in voters else {**planned, **super().quorum_settings(broker, voters), "node.id": broker.id}
 
-    def storage_tool(self, broker: ClusterBroker) -> list[str]:
+    def storage_tool(self, broker: Member) -> list[str]:
         return self._command(broker, "setup")
 
-    def command(self, broker: ClusterBroker) -> list[str]:
+    def command(self, broker: Member) -> list[str]:
         return self._command(broker, "start")
 
-    def is_started(self, broker: ClusterBroker) -> bool:
+    def is_started(self, broker: Member) -> bool:
         """It logs only errors, so it is asked."""
         with contextlib.suppress(OSError, AssertionError):
             return any(each["node_id"] == broker.id for each in Admin(broker.port).metadata()["brokers"])
