@@ -60,8 +60,8 @@ std::string one_topic_sentence(const Results& results, std::int32_t partitions, 
   return fmt::format(
       "At {}, the calculated limit for reading one topic from a shared log is {} MiB/s on {} with {} IOPS and {} "
       "MiB/s. "
-      "The topic has {} of the log, in runs of {} bytes. One operation per run gives {} MiB/s, and reading the whole "
-      "range {}.",
+      "The topic makes up {} of the log, in scattered pieces of about {} bytes. Reading each piece separately would "
+      "deliver it at {} MiB/s, and reading the whole log at {} MiB/s.",
       partitions_text(partitions), rounded_text(row.rates.limit), disk.was_measured ? "this disk" : "a cloud volume",
       number_text(disk.limits.operations_per_second), number_text(disk.limits.mib_per_second), percent_text(row.share),
       rounded_text(row.run_bytes), rounded_text(row.rates.separate), rounded_text(row.rates.whole_range));
