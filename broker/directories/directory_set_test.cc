@@ -73,16 +73,21 @@ TEST_F(DataDirectories, ASingleDirectoryKeepsItsFormatAndHasNoRecord) {
   EXPECT_FALSE(has_record("/a"));
 }
 
-TEST_F(DataDirectories, ALargeTopicIsDeletedAndCreatedAgainInShortRounds) {
-  constexpr std::size_t kPartitions = 3 * PendingReplicas::kPerRoundMax + 1;
-  start("/a");
-  const protocol::Uuid old_id = create_topic(*node, "t", std::int32_t{kPartitions});
+class LargeTopics : public DataDirectories, public testing::WithParamInterface<bool> {};
+INSTANTIATE_TEST_SUITE_P(WithAndWithoutASecondDirectory, LargeTopics, testing::Bool());
+
+TEST_P(LargeTopics, AreDeletedAndCreatedAgainInShortRounds) {
+  const char* const log_dirs = GetParam() ? "/a,/b" : "/a";
+  const std::size_t round_size = PendingReplicas::round_size(GetParam());
+  const std::size_t partitions = 2 * round_size + 2;
+  start(log_dirs);
+  const protocol::Uuid old_id = create_topic(*node, "t", static_cast<std::int32_t>(partitions));
   const std::string_view name = "t";
   protocol::DeleteTopicsRequest deletion;
   deletion.topic_names = {&name, 1};
   protocol::CreateTopicsRequest::CreatableTopic topic;
   topic.name = name;
-  topic.num_partitions = std::int32_t{kPartitions};
+  topic.num_partitions = static_cast<std::int32_t>(partitions);
   topic.replication_factor = 1;
   protocol::CreateTopicsRequest creation;
   creation.topics = {&topic, 1};
@@ -97,13 +102,13 @@ TEST_F(DataDirectories, ALargeTopicIsDeletedAndCreatedAgainInShortRounds) {
   });
 
   for (std::size_t i = 1; i < counts.size(); ++i)
-    EXPECT_LE(std::max(counts[i - 1], counts[i]) - std::min(counts[i - 1], counts[i]), PendingReplicas::kPerRoundMax);
-  EXPECT_LT(std::ranges::min(counts), counts.front() - kPartitions / 2) << "removals come first";
+    EXPECT_LE(std::max(counts[i - 1], counts[i]) - std::min(counts[i - 1], counts[i]), round_size);
+  EXPECT_LT(std::ranges::min(counts), counts.front() - partitions / 4) << "removals come first";
   EXPECT_EQ(counts.back(), counts.front());
   EXPECT_NE(topic_of(*node, "t")->id, old_id);
-  EXPECT_EQ(places(), Paths(kPartitions, "/a"));
-  start("/a");
-  EXPECT_EQ(places(), Paths(kPartitions, "/a"));
+  EXPECT_EQ(std::ranges::count(places(), GetParam() ? "/b" : "/a"), GetParam() ? partitions / 2 : partitions);
+  start(log_dirs);
+  EXPECT_EQ(std::ranges::count(places(), GetParam() ? "/b" : "/a"), GetParam() ? partitions / 2 : partitions);
 }
 
 TEST_F(DataDirectories, PartitionsAreSpreadAndFoundAgainInAnyOrderOfDirectories) {

@@ -100,6 +100,7 @@ std::vector<Partition*> PartitionRegistry::try_restore_producers(ProducerKeeper:
 }
 
 void PartitionRegistry::announce(Partition& partition) {
+  if (partition.topic().replicated) stores_.replication()->opened(partition);
   if (partition.is_writable())
     for (LeadershipListener* const listener : listeners_) listener->leadership_gained(partition);
 }

@@ -23,8 +23,12 @@ class ReplicationHooks {
   /// The log start has moved durably.
   virtual void start_moved(Partition& partition) = 0;
   virtual void found_corrupt(const Partition& partition, storage::Offset offset) = 0;
+  /// The partition has been opened. The metadata's listeners are called next, in the same turn.
+  virtual void opened(const Partition& partition) = 0;
   /// The partition must not be used after this call.
   virtual void removed(Partition& partition) = 0;
+  /// Whether messages of other brokers wait behind those that open sessions. More new replicas would add to them.
+  virtual bool is_behind() const = 0;
   /// Succeeds only if no other broker had replaced this one as the partition's leader at the time of the call. Fails
   /// with not_leader, not_enough_replicas or commit_timed_out. Await it at once; the partition may then be removed.
   virtual boost::asio::awaitable<protocol::Result<void>> confirm_epoch(const Partition& partition,

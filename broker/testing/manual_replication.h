@@ -23,7 +23,9 @@ class ManualReplication final : public ReplicationHooks {
   void progressed(HostedStore& /*store*/) override {}
   void start_moved(Partition& /*partition*/) override {}
   void found_corrupt(const Partition& /*partition*/, storage::Offset /*offset*/) override {}
+  void opened(const Partition& /*partition*/) override {}
   void removed(Partition& /*partition*/) override {}
+  bool is_behind() const override { return false; }
 };
 
 /// Runs the lane until it would have to wait.

@@ -100,10 +100,10 @@ void DirectoryLedger::end_move(const Key& key) {
 
 boost::asio::awaitable<protocol::Result<void>> DirectoryLedger::save() {
   if (!std::exchange(changed_, false)) co_return protocol::ok();
-  const storage::DirectoryRecord snapshot = record_;
+  storage::DirectoryRecord snapshot = record_;
   protocol::Result<void> saved = protocol::ok();
   const DataDirectory& directory = *stores_.metadata_store().parts().directory;
-  const auto write = [&] { saved = save_own_record(directory, snapshot); };
+  const auto write = [&] { saved = save_own_record(directory, std::exchange(snapshot, {})); };  // frees it too
   co_await writer_->finish(stores_.lane().loop(), write);
   if (saved.has_value()) co_return saved;
   changed_ = true;

@@ -29,9 +29,11 @@ std::size_t internal_partition_count(const MetadataImage& image, const Directory
 }  // namespace
 
 DirectoryChoice choose_directory(StoreSet& stores, const DirectoryLedger& ledger, const MetadataImage& image,
-                                 const TopicImage& topic, std::int32_t index, bool is_startup) {
+                                 const TopicImage& topic, std::int32_t index, bool is_startup,
+                                 std::optional<std::size_t>& internal_count) {
   const LogDirectory* const home = stores.directory_of(stores.metadata_store());
   if (!ledger.has_file()) return {home};  // its store is the ledger, and so lacks the partition
+  if (is_internal_topic(topic.name)) internal_count.reset();
   std::vector<DirectoryChoice> candidates;
   std::optional<storage::LeaderEpoch> replaced_epoch;
   for (const LogDirectory& directory : stores.directories()) {
@@ -48,7 +50,8 @@ DirectoryChoice choose_directory(StoreSet& stores, const DirectoryLedger& ledger
   }
   if (candidates.empty()) return {home};  // the metadata store has failed
   // Most partitions of the internal topics are idle.
-  const std::size_t internal = candidates.size() > 1 ? internal_partition_count(image, ledger, home->id) : 0;
+  if (candidates.size() > 1 && !internal_count) internal_count = internal_partition_count(image, ledger, home->id);
+  const std::size_t internal = internal_count.value_or(0);
   const auto load = [&](const DirectoryChoice& candidate) {
     const LogDirectory& directory = *candidate.directory;
     const auto space = directory.store->log().reserve(kPlacementProbeBytes, storage::Purpose::kProduce);

@@ -20,8 +20,10 @@ struct DirectoryChoice {
 
 /// Gathers the DirectoryLoad of each online directory, and takes the lowest. At startup, a copy that exists stays where
 /// it is: the broker had it before it gained directories, or before the ledger was restored. Lane only.
+/// `internal_count` caches the number of internal partitions between the calls of one round, and begins empty.
 DirectoryChoice choose_directory(StoreSet& stores, const DirectoryLedger& ledger, const MetadataImage& image,
-                                 const TopicImage& topic, std::int32_t index, bool is_startup);
+                                 const TopicImage& topic, std::int32_t index, bool is_startup,
+                                 std::optional<std::size_t>& internal_count);
 
 /// Whether an online store has a copy of one of these partitions that was ever written to. Lane only.
 bool has_stored_records(const StoreSet& stores, const MetadataImage& image, const std::set<PartitionName>& keys);

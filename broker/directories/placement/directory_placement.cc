@@ -101,8 +101,8 @@ asio::awaitable<Result<void>> DirectoryPlacement::open() {
   Result<storage::LogPosition> done = co_await reconciled();
   LaneServices& lane = registry_.lane();
   const protocol::Instant deadline = lane.clock().now() + kContestStartupWait;
-  const auto needs_round = [this] { return spare_copies_.has_contested() || has_spare_copies_; };
-  while (done.has_value() && needs_round() && lane.clock().now() < deadline && !lane.failed()) {
+  const auto is_unsettled = [this] { return spare_copies_.has_contested() || has_spare_copies_; };
+  while (done.has_value() && is_unsettled() && lane.clock().now() < deadline && !lane.failed()) {
     if (!has_spare_copies_) static_cast<void>(co_await lane.moved_by(deadline));
     done = co_await reconciled();
   }
@@ -125,25 +125,23 @@ void DirectoryPlacement::update(const MetadataChange& change) {
     if (topic.after != nullptr) registry_.set_settings(topic.after->id, topic.after->settings);
   const bool was_idle = !pending_.has_next();
   for (const Key& key : close_logs_below_remote_end(registry_, change)) pending_.add(key);
-  const KeyList changed = changed_partitions(change);
-  // Further rounds would each cost a ledger's fsyncs, and in a cluster a pass of replication over the whole topic.
-  const bool is_split = !ledger_.has_file() && !metadata_.clustered() &&
-                        (pending_.backlog_size() > 0 || changed.size() > PendingReplicas::kPerRoundMax);
-  if (is_split) {
-    pending_.defer(changed);
-    return work_.fire();
-  }
-  for (const Key& key : changed) {
-    Partition* const partition = find(key);
-    if (is_assigned_in(change.after, key) ? partition != nullptr
-                                          : partition == nullptr && !ledger_.find(key) && !uncreated_.contains(key))
-      continue;
-    // A cluster's metadata is durable before it is applied, and replication expects the replica to go at once.
-    if (partition != nullptr && metadata_.clustered() && registry_.remove(*partition).has_value()) ledger_.erase(key);
-    pending_.add(key);
-  }
+  KeyList changed = changed_partitions(change);
+  const bool is_large = changed.size() > PendingReplicas::kPerRoundMax;
+  std::erase_if(changed, [&](const Key& key) { return !needs_round(change.after, key, is_large); });
+  if (!pending_.add_or_defer(changed)) return work_.fire();
   if (was_idle && pending_.has_next() && !ledger_.has_file()) reconcile_without_waiting();
   if (pending_.has_next()) work_.fire();
+}
+
+/// A cluster's metadata is durable before it is applied, and replication expects a replica to go at once. Only the
+/// replicas of a topic that a large change has deleted wait for their round, because no request can find them.
+bool DirectoryPlacement::needs_round(const MetadataImage& image, const Key& key, bool is_large_change) {
+  Partition* const partition = find(key);
+  if (partition == nullptr) return is_assigned_in(image, key) || ledger_.find(key) || uncreated_.contains(key);
+  if (is_assigned_in(image, key)) return false;
+  const bool goes_at_once = metadata_.clustered() && (!is_large_change || image.find(key.first) != nullptr);
+  if (goes_at_once && registry_.remove(*partition).has_value()) ledger_.erase(key);
+  return true;
 }
 
 asio::awaitable<void> DirectoryPlacement::work() {
@@ -168,13 +166,13 @@ asio::awaitable<Result<storage::LogPosition>> DirectoryPlacement::reconciled() {
   Result<void> done = protocol::ok();
   for (std::size_t left = pending_.backlog_size();;) {
     // After an error one round takes the rest, which may have removals that free space.
-    const std::size_t count = done.has_value() ? std::min(left, PendingReplicas::kPerRoundMax) : left;
+    const std::size_t count = done.has_value() ? std::min(left, PendingReplicas::round_size(ledger_.has_file())) : left;
     pending_.admit(count);
     left -= count;
     const Result<void> round = co_await reconcile_pending();
     if (done.has_value()) done = round;
     if (left == 0) break;
-    co_await yield_to_own_loop();
+    co_await yield_between_rounds(registry_.stores().replication());
   }
   if (done.has_error()) work_.fire();
   reconciling_ = false;
@@ -397,7 +395,7 @@ Result<void> DirectoryPlacement::create_one(Replica& replica, Round& round) {
   const Key& key = replica.key;
   const TopicImage& topic = *replica.topic;
   const DirectoryChoice choice =
-      choose_directory(registry_.stores(), ledger_, *round.image, topic, key.second, !started_);
+      choose_directory(registry_.stores(), ledger_, *round.image, topic, key.second, !started_, round.internal_count);
   HostedStore& store = *choice.directory->store;
   store.tell_writer_soon();
   std::optional<storage::PartitionId> stored = choice.existing;

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -24,7 +25,7 @@ namespace braid::broker {
 ///
 /// It works in rounds, each of which removes, creates and opens partitions. If the ledger has a file, a round waits for
 /// fsyncs between these steps. Otherwise it needs no wait, and shares the fsync of the metadata that caused it.
-/// A single broker with one directory splits a large change into several rounds, between which it serves requests.
+/// A large change is split into several rounds, between which the lane serves requests.
 class DirectoryPlacement final : public LocalReplicas {
  public:
   /// The references must outlive this object. The partitions that are `lost` are created anew.
@@ -68,15 +69,17 @@ class DirectoryPlacement final : public LocalReplicas {
     std::shared_ptr<const MetadataImage> image;    // the latest that it has seen
     KeyList deleted = {};
     std::vector<Replica> replicas = {};
-    std::vector<Replica*> unplaced = {};  // in descending order
-    std::vector<Replica*> created = {};   // in ascending order
-    StorePositions positions = {};        // of the creations
+    std::vector<Replica*> unplaced = {};             // in descending order
+    std::vector<Replica*> created = {};              // in ascending order
+    StorePositions positions = {};                   // of the creations
+    std::optional<std::size_t> internal_count = {};  // see choose_directory()
   };
 
   bool is_assigned(const Key& key) const { return is_assigned_in(*metadata_.image(), key); }
   Partition* find(const Key& key) const { return registry_.find(key.first, key.second); }
   void enqueue(const Key& key);
   void spare_copy_changed(const Key& key);
+  bool needs_round(const MetadataImage& image, const Key& key, bool is_large_change);
   boost::asio::awaitable<void> work();
   void reconcile_without_waiting();
   boost::asio::awaitable<protocol::Result<void>> reconcile_pending();

@@ -150,7 +150,7 @@ void LeaderMachine::close_session(TrackedReplica& replica, BrokerId peer) {
                .needs_producers = follower->needs_producers || follower->producers_at != kNoReplicaOffset,
                .lag_target = follower->lag_target,
                .lag_since = follower->lag_since};
-  context_.table.changed(replica);
+  context_.table.push(ReplicaTable::List::kReview, replica);
 }
 
 void LeaderMachine::trimmed(TrackedReplica& replica) {

@@ -9,6 +9,8 @@ namespace braid::broker {
 inline constexpr std::chrono::milliseconds kReplicaTick{200};
 /// More replicas than this take turns, so that the CPU time of a failover grows only linearly with their number.
 inline constexpr std::size_t kReplicasPerTickMax = 4096;
+/// After a stream has opened or closed, one flush examines this many of the affected replicas, in a few milliseconds.
+inline constexpr std::size_t kReplicasReviewedPerFlushMax = 1024;
 
 /// How long to wait before repeating a proposal, a failed session or a failed read.
 inline constexpr std::chrono::milliseconds kReplicaRetryDelay{500};

@@ -31,6 +31,7 @@ class ReplicaTable {
     kTimed,      // at the next tick
     kBlocked,    // when the log has progressed
     kProposing,  // its proposal has yet to be taken
+    kReview,     // an event has affected all replicas, of which each flush examines a part
   };
   struct KeyHash {
     std::size_t operator()(const ReplicaKey& key) const noexcept;
@@ -107,7 +108,7 @@ class ReplicaTable {
   void release(WaitQueue& queue);
 
   Replicas replicas_;
-  std::array<std::deque<ReplicaKey>, 4> lists_;
+  std::array<std::deque<ReplicaKey>, 5> lists_;
   std::deque<LogWaits> logs_;  // by number
   std::uint64_t last_generation_ = 0;
 };

@@ -5,6 +5,8 @@
 #include <chrono>
 #include <cstdint>
 
+#include "broker/replication/testing/replicator_fixture.h"
+
 namespace braid::broker::replica_table_test {
 
 using namespace std::chrono_literals;
@@ -38,6 +40,24 @@ TEST(ReplicaTable, BatchesThatWereFsyncedEarlierDoNotMakeTheFsyncOfACopySlow) {
     }
     EXPECT_EQ(table.has_slow_log(), !is_copy);
   }
+}
+
+TEST(ReplicaTable, ANewStreamReopensManySessionsInSeveralFlushes) {
+  ReplicatorFixture broker;
+  const BrokerIds both{ReplicatorFixture::kSelf, ReplicatorFixture::kPeer};
+  const PartitionState state{.replicas = both,
+                             .isr = both,
+                             .broker_epoch = 1,
+                             .leader = both[0],
+                             .leader_epoch = ReplicatorFixture::kEpoch.value};
+  for (std::int32_t index = 0; index <= std::int32_t{kReplicasReviewedPerFlushMax}; ++index)
+    broker.replicator.update({{}, index}, state);
+  broker.wait({});
+  broker.replicator.connected(both[1], 1);
+  EXPECT_EQ(broker.replicator.flush(broker.now), broker.now);
+  EXPECT_EQ(broker.count_sent(StreamOpen{}), kReplicasReviewedPerFlushMax);
+  EXPECT_GT(broker.replicator.flush(broker.now), broker.now);
+  EXPECT_EQ(broker.count_sent(StreamOpen{}), kReplicasReviewedPerFlushMax + 1);
 }
 
 }  // namespace braid::broker::replica_table_test

@@ -160,7 +160,7 @@ struct Replicator::Parts {
       for (auto& [key, replica] : context.table.all()) {
         if (replica.state.leader != context.self) continue;
         take_up_duty(replica);
-        context.table.changed(replica);
+        context.table.push(List::kReview, replica);
       }
     }
     return context.contacts.empty() ? protocol::Instant::max() : context.now + context.heartbeat_interval();
@@ -303,9 +303,11 @@ protocol::Instant Replicator::flush(protocol::Instant now) {
     table.wake(Parts::List::kTimed, kReplicasPerTickMax);
     parts_->tick_at = now + kReplicaTick;
   }
+  table.wake(Parts::List::kReview, kReplicasReviewedPerFlushMax);
   for (table.release_waits(); !table.empty(Parts::List::kChanged); table.release_waits())
     while (TrackedReplica* replica = table.pop(Parts::List::kChanged)) parts_->step(*replica);
   next = std::min(next, parts_->shipper.flush());
+  if (!table.empty(Parts::List::kReview)) return now;
   return table.empty(Parts::List::kTimed) ? next : std::min(next, parts_->tick_at);
 }
 

@@ -250,7 +250,9 @@ asio::awaitable<Result<void>> PeerStreams::deliver_messages(MessageStream& strea
     }
     if (may_wait_for_disk(*message) && lane_.clock().now() - yielded_at >= kStreamSliceMax) {
       options_.on_events();
+      ++paused_count_;
       co_await delay(kStreamSlicePause);
+      --paused_count_;
       yielded_at = lane_.clock().now();
     }
   }

@@ -54,6 +54,8 @@ class PeerStreams {
   void broadcast(const StreamMessage& message);
   /// Does not notify the Replicator.
   void close(BrokerId peer, std::string_view reason);
+  /// Whether a stream has used up its slice of the lane, and has yet to deliver the rest of its messages.
+  bool has_paused_stream() const { return paused_count_ > 0; }
 
  private:
   struct Link {
@@ -86,6 +88,7 @@ class PeerStreams {
   const Options options_;
   std::map<BrokerId, LiveBroker> live_;
   std::map<BrokerId, Link> links_;
+  std::size_t paused_count_ = 0;
   std::size_t unidentified_ = 0;
 };
 

@@ -168,7 +168,9 @@ void ReplicationService::follow(const MetadataChange& change) {
   if (change.before.broker != change.after.broker) replicator_->configure(replicator_settings(*image_->broker));
   if (change.before.cluster != change.after.cluster) follow_brokers();
   for (const auto& [before, after] : change.topics)
-    if (after != nullptr) follow_topic(before == after ? nullptr : before.get(), *after);
+    if (after != nullptr && before != after) follow_topic(before.get(), *after);
+  for (const ReplicaKey& key : std::exchange(opened_, {}))
+    if (const TopicImage* const topic = image_->find(key.topic)) follow_partition(*topic, key.index);
   if (health_.freshness != Freshness::kCurrent) amend_image();
   flush_soon();
 }
@@ -356,6 +358,10 @@ void ReplicationService::repair(const ReplicaKey& key, storage::Offset offset) {
          {"partition", std::to_string(key.index)},
          {"offset", std::to_string(offset.value)}});
   flush_soon();
+}
+
+void ReplicationService::opened(const Partition& partition) {
+  if (replicator_) opened_.push_back({partition.topic().id, partition.place().index});
 }
 
 void ReplicationService::removed(Partition& partition) {

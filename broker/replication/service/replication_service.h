@@ -70,7 +70,9 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
   void progressed(HostedStore& store) override;
   void start_moved(Partition& partition) override;
   void found_corrupt(const Partition& partition, storage::Offset offset) override;
+  void opened(const Partition& partition) override;
   void removed(Partition& partition) override;
+  bool is_behind() const override { return streams_ && streams_->has_paused_stream(); }
   boost::asio::awaitable<protocol::Result<void>> confirm_epoch(const Partition& partition,
                                                                protocol::Instant deadline) override;
 
@@ -127,6 +129,7 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
   std::optional<PeerStreams> streams_;
   std::map<ReplicaKey, HostedReplica> replicas_;
   std::map<ReplicaKey, SavedHighWatermark> remembered_;  // during start()
+  std::vector<ReplicaKey> opened_;                       // until follow(), in the same turn
   Timer timer_;
   Trigger save_soon_;
   std::optional<protocol::Instant> timer_due_;
