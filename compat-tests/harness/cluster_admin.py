@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
+from harness.partition_sweeps import own_partitions, own_topics
 from harness.records_on_the_wire import record_batch
 from harness.schema_client import Fields, call
 from harness.server_process import HOST
@@ -42,6 +43,8 @@ class Admin:
         return int(self.call("incremental_alter_configs", 1, resources=[resource])["responses"][0]["error_code"])
 
     def metadata(self, names: Iterable[str] | None = ()) -> Fields:
+        """None stands for all topics but the quiet ones."""
+        names = own_topics(self.port, self.host) if names is None else names
         return self.call("metadata", 12, topics=None if names is None else [{"name": name} for name in names], allow_auto_topic_creation=False)
 
     def partitions(self, name: str) -> list[Fields]:
@@ -69,7 +72,8 @@ class Admin:
 
     def stored(self, name: str) -> dict[int, Fields]:
         """This broker's replicas of a topic, by partition."""
-        topics = [topic for directory in self.call("describe_log_dirs", 4, topics=None)["results"] for topic in directory["topics"]]
+        directories = self.call("describe_log_dirs", 4, topics=own_partitions(self.port, self.host))["results"]
+        topics = [topic for directory in directories for topic in directory["topics"]]
         return {partition["partition_index"]: partition for topic in topics if topic["name"] == name for partition in topic["partitions"]}
 
     def produce(self, name: str, indexes: Iterable[int] = (0,), batch: bytes = ONE_RECORD) -> set[int]:

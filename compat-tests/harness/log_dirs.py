@@ -4,6 +4,7 @@ import pathlib
 import re
 from collections.abc import Iterable
 
+from harness.partition_sweeps import own_partitions
 from harness.schema_client import Fields, call
 from harness.server_process import ServerProcess, wait_until
 
@@ -15,7 +16,7 @@ def joined(directories: Iterable[pathlib.Path]) -> str:
 
 
 def describe(port: int) -> dict[pathlib.Path, Fields]:
-    return {pathlib.Path(each["log_dir"]): each for each in call(port, "describe_log_dirs", 5, {"topics": None})["results"]}
+    return {pathlib.Path(each["log_dir"]): each for each in call(port, "describe_log_dirs", 5, {"topics": own_partitions(port)})["results"]}
 
 
 def replicas(port: int, future: bool = False) -> dict[Name, pathlib.Path]:

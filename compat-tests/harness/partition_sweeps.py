@@ -6,8 +6,10 @@ import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Self
 
+from harness import quiet_topics
 from harness.admin_calls import array, create_topics, request, string, topic_errors
 from harness.records_on_the_wire import produce_error, produce_request, record_batch
+from harness.server_process import HOST
 from harness.wire import Client
 
 Partitions = Mapping[str, Sequence[int]]
@@ -71,6 +73,42 @@ def commit_all(client: Client, group: str, partitions: Partitions, offset: int) 
 
 def all_metadata(client: Client) -> bytes:
     return bytes(client.round_trip(request(3, 1, struct.pack(">i", -1))))
+
+
+def partition_counts(response: bytes) -> dict[str, int]:
+    """By topic, from the response of all_metadata()."""
+    def int32(at: int) -> int:
+        return int.from_bytes(response[at:at + 4], signed=True)
+
+    def string_end(at: int) -> int:
+        return at + 2 + max(0, int.from_bytes(response[at:at + 2], signed=True))
+
+    position, counts = 8, {}
+    for _ in range(int32(4)):  # each broker's id, host, port and rack
+        position = string_end(string_end(position + 4) + 4)
+    position += 8  # the controller's id and the number of topics
+    while position < len(response):
+        end = string_end(position + 2)
+        count = counts[response[position + 4:end].decode()] = int32(end + 1)
+        position = end + 5
+        for _ in range(count):
+            position += 14 + 4 * int32(position + 10)
+            position += 4 + 4 * int32(position)
+    return counts
+
+
+def own_topics(port: int, host: str = HOST) -> dict[str, int] | None:
+    """The partition counts of all but the quiet topics, for requests that would otherwise list all. None if there are no quiet topics."""
+    if not quiet_topics.COUNT:
+        return None
+    with Client(port, host) as client:
+        return {name: count for name, count in partition_counts(all_metadata(client)).items() if not name.startswith(quiet_topics.PREFIX)}
+
+
+def own_partitions(port: int, host: str = HOST) -> list[dict[str, object]] | None:
+    """The same as the field `topics` of DescribeLogDirs."""
+    counts = own_topics(port, host)
+    return None if counts is None else [{"topic": name, "partitions": list(range(count))} for name, count in counts.items()]
 
 
 def leaders(response: bytes, topics: Iterable[str]) -> dict[int, dict[str, list[int]]]:

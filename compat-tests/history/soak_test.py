@@ -13,6 +13,7 @@ import itertools
 import os
 import pathlib
 import random
+import re
 import shutil
 import sys
 import tempfile
@@ -28,19 +29,21 @@ from client_services import SETTINGS as TOKEN_SETTINGS
 from client_services import ClientServices
 from compacted_table import CompactedTable
 from directory_moves import DirectoryMoves
-from harness import log_dirs
+from harness import log_dirs, quiet_topics
 from harness.broker import SANITIZED, eventually, run
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
 from harness.config_calls import TOPIC
 from harness.faults import Faults
 from harness.http_pages import Page
+from harness.partition_sweeps import all_metadata
 from harness.records_on_the_wire import record_batch
 from harness.secure_broker import AUTHORIZER, SASL, TLS
 from harness.server_process import HOST
 from harness.streams_member import keep_rebalancing
 from harness.tiered_topics import TIERED, await_remote_only, tiering_settings
 from harness.transaction_calls import Session
+from harness.wire import Client
 from mirrored_source import MirroredSource
 from overlapping_faults import OverlappingFaults, directories_of
 from random_run import ClusterRun, SingleRun
@@ -70,14 +73,16 @@ SETTINGS = TLS | SASL | AUTHORIZER | SHARE_SETTINGS | TOKEN_SETTINGS | SMALL_TAI
 if HAS_FAULTS:  # otherwise a busy machine must cause no failover
     SETTINGS |= {"disk.stall.timeout.ms": 3000, "replica.lag.time.max.ms": 2000, "replica.socket.timeout.ms": 3000, "broker.session.timeout.ms": 3000}
 BY_AGE = {"commitlog.relocate.after.ms": 2000}
+# Quiet topics are seeded in one file format, so beside them the third broker has the shared log.
 LAYOUTS = {1: {"storage.layout": "commitlog"}, 2: {"storage.layout": "commitlog", "consumequeue.format": "compact", **BY_AGE},
-           3: {"storage.layout": "partition", **BY_AGE}}
+           3: {"storage.layout": "shared-log"} if quiet_topics.COUNT else {"storage.layout": "partition", **BY_AGE}}
 EXPIRING = "expiring"
 ROUNDS_MIN = 5 if HAS_FAULTS else 2
 QUIET_ROUND_SECONDS = 6
 SHARE_PRODUCE_SECONDS = 0.1 * SLOWNESS  # between two batches; the history of every record stays in memory
 SCHEDULE_PRODUCE_SECONDS = 0.05 * SLOWNESS
 BACKOFF_MS = 200
+QUIET_TOPIC_IN_SYNC = re.compile(quiet_topics.PREFIX.encode() + rb"\d{6}.{5}\0\0.{4}\0{3}[^\0]\0{3}\x03.{12}\0{3}\x03", re.DOTALL)  # in Metadata v1
 
 
 class SlowEvent(threading.Event):
@@ -89,6 +94,12 @@ class SlowEvent(threading.Event):
 
 def listed(counts):
     return ", ".join(f"{count} {name.replace('_', ' ')}" for name, count in sorted(counts.items()) if count) or "none"
+
+
+def are_quiet_topics_in_sync(port):
+    """Each has one partition, with a leader and three replicas in its ISR."""
+    with Client(port) as client:
+        return len(QUIET_TOPIC_IN_SYNC.findall(all_metadata(client))) == quiet_topics.COUNT
 
 
 class Soak(unittest.TestCase):
@@ -132,6 +143,8 @@ class Soak(unittest.TestCase):
             time.sleep(0.1)
             try:
                 topics = Admin(port).metadata(None)["topics"]
+                if quiet_topics.COUNT and not are_quiet_topics_in_sync(port):
+                    return False
             except (OSError, AssertionError):
                 return False  # a broker with a bad disk closes its connections
             lagging[:] = [(topic["name"], each) for topic in topics for each in topic["partitions"]
@@ -257,6 +270,8 @@ class Soak(unittest.TestCase):
                 print(f"faults of the cluster: {listed(self.faults.counts)}", f"on the cluster: {listed(self.on_cluster.counts)}",
                       f"on the single broker: {listed(self.on_single.counts)}", sep="\n")
             print(f"counted: {self.faults.counts.total()} faults, {(self.on_cluster.counts + self.on_single.counts).total()} random operations")
+            for broker in self.cluster.brokers.values() if quiet_topics.COUNT else ():
+                print(f"counted: on broker {broker.id}, {quiet_topics.describe_lane(broker.http_get('/metrics?detail=broker'))}")
             for broker in self.cluster.brokers.values():
                 self.assertEqual(broker.stop(), 0)
                 verified = run("inspect", "verify", broker.settings["log.dirs"])

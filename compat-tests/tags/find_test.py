@@ -74,3 +74,7 @@ class RocketMqIndex(unittest.TestCase):
                 code, entries = index_entries(file.name)
                 self.assertEqual(code, 1)
                 self.assertIn(cause, entries[-1]["finding"])
+
+
+if __name__ == "__main__":
+    unittest.main()

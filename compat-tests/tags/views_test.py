@@ -335,3 +335,7 @@ class BadInput(WithSource):
         self.check_views()
         self.assertEqual(delete_topics(self.client, *self.views), [0, 0])
         self.assertEqual(len(self.consume("orders")), 50)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -27,6 +27,23 @@ FUZZ_SECONDS = os.environ.get("BRAID_FUZZ_SECONDS", "600")
 SUITES = ("librdkafka", "librdkafka-848", "franz-go", "kafka-go", "node-rdkafka", "rust-rdkafka", "kafka-tools", "kafka-applications")
 OTHER_SUITES = (*(f"partition layout suites, {name}" for name in SUITES), "cluster applications")
 LONG_SOAK = "two hours of faults"
+# One test of each feature, to run beside quiet topics: its script, and a part of its name.
+FEATURE_TESTS = {
+    "transactions": ("transactions/storage_test.py", "retention_stops_at_an_open_transaction"),
+    "consumer groups": ("frames/consumer_groups_test.py", "named_topics_are_assigned"),
+    "share groups": ("share/delivery_test.py", "delivery_counts_survive_a_kill"),
+    "delayed delivery": ("schedule/delivery_test.py", "committed_records_arrive_in_order"),
+    "tag views": ("tags/views_test.py", "any_offset_limit_and_isolation_level"),
+    "key index": ("tags/find_test.py", "until_the_index_is_enabled"),
+    "retention": ("retention/cleaning_test.py", "altered_limits_apply_to_idle_topics"),
+    "compaction": ("retention/cleaning_test.py", "librdkafka_reads_what_compaction_leaves"),
+    "erasure": ("retention/erasure_test.py", "leave_a_quiet_broker"),
+    "tiered storage": ("tiering/reading_test.py", "clients_and_operators_see_one_log"),
+    "mirroring": ("mirror/copy_test.py", "keeps_its_offset_across_kills"),
+    "ACLs": ("authorization/acls_test.py", "read_on_a_source_does_not_cover_its_views"),
+    "quotas": ("authorization/quotas_test.py", "a_producer_gets_its_delay"),
+    "directories": ("directories/placement_test.py", "OnCommitLog.test_a_moved_partition_keeps_its_offsets"),
+}
 # Unit tests that start no thread, so ThreadSanitizer has nothing to find in them.
 SINGLE_THREADED = re.compile(r"(wire|records|messages|recode|replication|rebalance|cleaner|inspect)_test\."
                              r"|(store|storage_env)_test\.(\w+/)?(StoreContract|StoreCost|StoreCrash|StoreDamage|StoreDerivedFiles|PowerCutPropertyPart)\.")
@@ -115,6 +132,12 @@ def conformance_jobs() -> list[Job]:
     seeds = os.environ.get("BRAID_FULL_SEEDS", "").split() or map(str, random.sample(range(1 << 30), 5))
     return [Job(f"codec conformance, seed {seed}", [sys.executable, "-B", str(TESTS / "codec_conformance/run.py"), "--seed", seed], expected_seconds=40,
                 alone=True) for seed in seeds]
+
+
+def features_beside_quiet_topics(layout: str) -> Part:
+    parts = [script(f"{feature} beside 30,000 quiet topics, {layout}", path, "-k", name, BRAID_QUIET_TOPICS="30000", BRAID_LAYOUT=layout)
+             for feature, (path, name) in FEATURE_TESTS.items()]
+    return Part(f"one test of each feature beside 30,000 quiet topics, {layout}", lambda: [job for part in parts for job in part.jobs()])
 
 
 def long_fuzzing(target: str) -> Part:
@@ -239,13 +262,18 @@ FULL = {
 ROTATION = {
     "groups under kills": with_new_seeds(script("groups whose members and broker are killed", "frames/group_soak_test.py")),
     "directory simulation": with_new_seeds(random_test("simulated data directories", "broker/directory_simulation_test", "*")),
+    "cluster simulation": with_new_seeds(random_test("whole clusters in memory, under faults", "broker/cluster_simulation_test", "*")),
     "schedule simulation": with_new_seeds(random_test("schedule topics under faults", "broker/broker_test", "ScheduleSimulation.*")),
     "soak": with_new_seeds(script("every feature at once, under faults for 30 minutes", "history/soak_test.py", BRAID_SOAK_FAULTS="1")),
+    "Kafka's workloads": with_new_seeds(script("Apache Kafka's system workloads, under faults for 30 minutes", "history/kafka_workloads_test.py")),
     LONG_SOAK: with_new_seeds(lasting(7500, script("every feature at once, under faults for two hours", "history/soak_test.py",
                                                    BRAID_SOAK_FAULTS="1", BRAID_SOAK_SECONDS="7200"))),
     **{f"30,000 topics beside the suite, {layout}": script(f"braid compat beside 30,000 quiet topics, {layout}", "side_by_side/working_brokers_test.py",
                                                            "OnBraid", BRAID_QUIET_TOPICS="30000", BRAID_LAYOUT=layout)
        for layout in ("hybrid", "shared-log")},
+    **{f"30,000 topics beside each feature, {layout}": features_beside_quiet_topics(layout) for layout in ("hybrid", "shared-log")},
+    "30,000 topics beside the soak": with_new_seeds(script("every feature at once beside 30,000 quiet topics, under faults for 30 minutes",
+                                                           "history/soak_test.py", BRAID_SOAK_FAULTS="1", BRAID_QUIET_TOPICS="30000")),
     "replication simulation": simulated_clusters("simulated clusters", "run", 10_000),
     "tiering simulation": simulated_clusters("simulated clusters with a bucket", "run-tiered", 5000),
     "frames": with_new_seeds(script("a million bad frames", "frames/frames_test.py", BRAID_RANDOM_FRAMES="1000000")),
