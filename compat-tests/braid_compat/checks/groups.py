@@ -17,12 +17,13 @@ from typing import Any
 from braid_compat.checks.context import Context, Failure, errors_in
 from braid_compat.checks.offsets import commit_body, expect_accepted, new_group_id
 from braid_compat.checks.partitions import Partition
-from braid_compat.client.routing import GROUP_KEY
+from braid_compat.client.routing import GROUP_KEY, polls
 from braid_compat.protocol.codec import Fields
 from braid_compat.protocol.errors import COORDINATOR_NOT_READY, name_of
 
 SESSION_MS, REBALANCE_MS = 20_000, 300_000
 STEP_SECONDS = 0.05  # the pause while no member makes progress
+ID_SECONDS = 2  # for the response that gives a new member its id
 NEW, JOINING, ASSIGNING, SYNCING, STABLE = "new", "waiting for JoinGroup", "assigning", "waiting for SyncGroup", "stable"
 REBALANCING = "REBALANCE_IN_PROGRESS"
 
@@ -102,6 +103,8 @@ class Member:
         self._connection = group.context.name("member")
         self.user_data = (instance_id or self._connection).encode() + b"\0\xff"  # a change takes effect with join()
         self.state, self.id, self.generation, self.protocol, self.is_leader, self.assignment = NEW, "", -1, "", False, b""
+        self.is_stalled = False  # while it is set, the member does not send SyncGroup
+        self._is_joining_with_id = True
         self._assignments: list[Fields] = []  # for its next SyncGroup
         self._poll: Callable[[], Fields | None] = lambda: None
         self.exchange = group.context.last  # its last JoinGroup or SyncGroup, for the report of a failure
@@ -147,6 +150,17 @@ class Member:
         """Sends JoinGroup without waiting."""
         self._start(JOINING, "join_group", **self.join_body())
 
+    def abandon_id(self) -> None:
+        """A new member stops after it has been given an id, and before it joins with it. It stays if the broker asks for no second JoinGroup."""
+        self._is_joining_with_id = False
+        for _ in polls(ID_SECONDS):
+            self.step()
+            if self.state == NEW:
+                self.group.members.remove(self)
+                self.call("leave_group", member_id=self.id, members=[self._names()])  # a broker that does not wait for such ids may not know it
+                return
+        self._is_joining_with_id = True
+
     def step(self) -> bool:
         """Does what is due without waiting for other members, and returns whether that was more than a successful heartbeat."""
         if self.state == NEW:
@@ -172,6 +186,9 @@ class Member:
             with self._context.in_versions(self.group.versions):
                 self._context.require(self._context.client.version_of("join_group") >= 4, "errors", [error], "none that this version lacks")
             self._take_id(response)
+            if not self._is_joining_with_id:
+                self.state = NEW
+                return
         elif error == "UNKNOWN_MEMBER_ID" and self.generation < 0:  # Kafka 3 may drop an empty group together with the ids that it has just given out
             self.id = ""
         elif response["error_code"] in COORDINATOR_NOT_READY:
@@ -196,7 +213,7 @@ class Member:
         self._send_sync()
 
     def _send_sync(self) -> bool:
-        if self.is_leader and self.group.is_leader_stalled:
+        if self.is_stalled or (self.is_leader and self.group.is_leader_stalled):
             return False
         self._start(SYNCING, "sync_group", generation_id=self.generation, protocol_type=self.group.protocol_type, protocol_name=self.protocol,
                     assignments=self._assignments, **self._names())

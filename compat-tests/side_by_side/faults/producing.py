@@ -183,3 +183,11 @@ def acknowledges_retries_at_a_wrong_offset(call: Call) -> None:
     if _earlier_copies(call):
         for partition in having(call.response, "base_offset"):
             partition["base_offset"] += 1
+
+
+@fault("reaches each partition separately", "produce", "A delivery timeout on one partition fences a Java producer on the others.")
+def keeps_one_epoch_for_all_partitions(call: Call) -> None:
+    for batch in batches(call.request):
+        call.memory[batch.producer_id] = max(batch.producer_epoch, call.memory.get(batch.producer_id, -1))
+        if batch.producer_epoch < call.memory[batch.producer_id]:
+            answer_produce(call, error_code=CODES["INVALID_PRODUCER_EPOCH"], base_offset=-1)

@@ -108,3 +108,25 @@ def ignores_pending_offsets(call: Call) -> None:
 def accepts_transactional_commits_of_former_members(call: Call) -> None:
     put(call.request, "generation_id_or_member_epoch", -1)
     put(call.request, "member_id", "")
+
+
+@fault("cannot end the other way", "end_txn", "An application that aborts after a lost response repeats a transaction that was committed.")
+def acknowledges_the_opposite_outcome(call: Call) -> None:
+    hide_errors(call.response, "INVALID_TXN_STATE")
+
+
+@fault("whose batch is refused", "produce end_txn", "A transactional producer cannot abort after its first record was too large.")
+def cannot_abort_a_transaction_without_records(call: Call) -> None:
+    name = call.request["transactional_id"]
+    if call.api == "produce":
+        call.memory[name] = CODES["MESSAGE_TOO_LARGE"] in codes_in(call.response)
+    elif call.memory.get(name):
+        call.response = {"error_code": CODES["INVALID_TXN_STATE"]}
+
+
+@fault("oldest open transaction decides", "end_txn fetch", "A read_committed consumer gets records of an open transaction once another one has ended.")
+def releases_all_records_when_any_transaction_ends(call: Call) -> None:
+    if call.api == "end_txn":
+        call.memory["ended"] = True
+    elif call.memory and any(each["last_stable_offset"] < each["high_watermark"] for each in having(call.response, "high_watermark")):
+        call.response = call.ask(call.api, call.version, {**call.request, "isolation_level": 0})

@@ -44,6 +44,30 @@ def hides_a_deletion_from_sessions(call: Call) -> None:
     withhold_errors(call, "UNKNOWN_TOPIC_OR_PARTITION", "UNKNOWN_TOPIC_ID", "NOT_LEADER_OR_FOLLOWER")
 
 
+@fault("does not lead to its namesake", "metadata fetch", "A consumer whose topic was created again skips its first records.")
+def serves_a_new_topic_under_the_old_id(call: Call) -> None:
+    for each in having(call.response if call.api == "metadata" else call.request, "topic_id"):
+        if call.api == "metadata" and each["partitions"]:
+            call.memory |= {each["topic_id"]: each["name"], each["name"]: each["topic_id"]}
+        elif call.api == "fetch" and (old := each["topic_id"]) != (new := call.memory.get(call.memory.get(old), old)):
+            each["topic_id"] = new
+            edit(call.response, "topic_id", lambda topic_id, old=old, new=new: old if topic_id == new else topic_id)
+
+
+@fault("waiting fetch survives", "fetch", "A consumer loses its connection when one of its topics is deleted.")
+def closes_a_fetch_whose_topic_is_deleted(call: Call) -> None:
+    if call.request["min_bytes"] > 1 and call.response and codes_in(call.ask(call.api, call.version, {**call.request, "max_wait_ms": 0})) != {0}:
+        raise ConnectionError
+
+
+@fault("with longer names", "delete_groups offset_fetch", "Deleting one group resets the offsets of every group whose name begins with its name.")
+def deletes_groups_by_prefix(call: Call) -> None:
+    if call.api == "delete_groups":
+        call.memory |= dict.fromkeys(call.request["groups_names"])
+    elif any(each["group_id"].startswith(tuple(call.memory)) for each in having(call.request, "group_id")):
+        put(call.response, "committed_offset", -1)
+
+
 @fault("missing topic does not disturb", "produce", "A producer cannot write to any topic after one of them is deleted.")
 def fails_all_topics_for_a_missing_one(call: Call) -> None:
     if missing := codes_in(call.response) & {CODES["UNKNOWN_TOPIC_OR_PARTITION"], CODES["UNKNOWN_TOPIC_ID"]}:

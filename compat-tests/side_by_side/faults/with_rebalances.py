@@ -31,10 +31,46 @@ def waits_for_a_member_that_leaves_during_a_rebalance(call: Call) -> None:
         call.response = {}
 
 
+@fault("id that was given back", "sync_group leave_group", "A consumer that is stopped while it starts delays the next rebalance by its session timeout.")
+def waits_for_an_id_that_was_given_back(call: Call) -> None:
+    if call.api == "sync_group":
+        call.memory[call.request["member_id"]] = True
+    elif not any(each["member_id"] in call.memory for each in having(call.request, "member_id")):
+        call.response = {}
+
+
+@fault("late SyncGroup", "sync_group", "A consumer that is slower than the leader gets no partitions.")
+def assigns_only_to_members_that_are_waiting(call: Call) -> None:
+    generation = call.request["group_id"], call.request["generation_id"]
+    is_late = generation in call.memory
+    if call.response and call.request["assignments"]:
+        call.memory[generation] = True
+    elif is_late:
+        call.response["assignment"] = b""
+
+
+@fault("replaced or removed in the middle", f"{WATCHED} leave_group", "An operator cannot end a rebalance that waits for a static member that is gone.")
+def ignores_the_removal_of_an_instance_during_a_rebalance(call: Call) -> None:
+    if call.request["group_id"] in _rebalancing_groups(call) and any(not each["member_id"] for each in call.request.get("members", [])):
+        call.response = {}
+
+
 @fault("session of a dead member", "join_group", "A consumer that crashes while it starts stalls the next rebalance.")
 def never_expires_unused_member_ids(call: Call) -> None:
     if call.version >= 4 and not call.request["member_id"] and not call.request.get("group_instance_id"):
         call.request["session_timeout_ms"] = FOREVER_MS
+
+
+@fault("last members vanish", "join_group leave_group offset_commit", "The offsets of an application that was killed can never be reset.")
+def never_empties_a_group_whose_members_have_crashed(call: Call) -> None:
+    members = call.memory.setdefault(call.request["group_id"], set())
+    if call.api == "join_group":
+        members.add(call.response["member_id"])
+    elif call.api == "leave_group":
+        members -= {each["member_id"] for each in having(call.request, "member_id")}
+    elif members and not call.request["member_id"]:
+        acknowledge(call)
+        edit(call.response, "partitions", lambda partitions: [{**each, "error_code": CODES["UNKNOWN_MEMBER_ID"]} for each in partitions])
 
 
 @fault("stuck member is dropped", "join_group", "One consumer that hangs stops its group, whatever max.poll.interval.ms is.")

@@ -2,7 +2,7 @@
 
 import time
 
-from faults.edits import having, partitions, put, withhold_errors
+from faults.edits import edit, having, partitions, put, withhold_errors
 from faults.table import fault
 from proxied_call import Call
 
@@ -70,3 +70,23 @@ def responds_at_once_while_a_transaction_is_open(call: Call) -> None:
     probe = call.ask(call.api, call.version, {**call.request, "max_wait_ms": 0, "session_id": 0, "session_epoch": -1})
     if any(each["last_stable_offset"] < each["high_watermark"] for each in having(probe, "high_watermark")):
         call.request["max_wait_ms"] = 0
+
+
+@fault("partition that is added", "fetch", "A Java consumer reports no lag for an idle partition that it got in a rebalance.")
+def omits_an_added_partition_without_records(call: Call) -> None:
+    if call.request.get("session_epoch", 0) > 0:
+        edit(call.response, "partitions", lambda entries: [each for each in entries if each["records"] or each["error_code"]])
+
+
+@fault("paused partition does not wake", "fetch", "A Java consumer spins once it has paused a partition.")
+def counts_the_records_of_forgotten_partitions(call: Call) -> None:
+    if call.request.get("forgotten_topics_data"):
+        call.memory[call.request["session_id"]] = True
+    if call.request.get("session_id") in call.memory:
+        call.request["max_wait_ms"] = 0
+
+
+@fault("replaces the session", "fetch", "After a request has timed out, a Java consumer rejects the responses as incomplete.")
+def answers_a_full_fetch_in_a_session_incrementally(call: Call) -> None:
+    if call.request.get("session_id") and call.request["session_epoch"] == 0:
+        edit(call.response, "partitions", lambda entries: [each for each in entries if each["records"]])

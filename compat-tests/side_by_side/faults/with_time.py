@@ -2,8 +2,10 @@
 
 import time
 
+from braid_compat.checks.core.samples import DAY_MS
 from braid_compat.protocol.errors import CODES
-from faults.edits import answer_produce, batches, having, put
+from braid_compat.protocol.records import now_ms
+from faults.edits import CONFIG_APIS, answer_produce, batches, having, override_config, put
 from faults.table import fault
 from faults.with_configuration import has_topic_with
 from proxied_call import Call
@@ -38,6 +40,11 @@ def searches_by_the_producers_time_despite_append_time(call: Call) -> None:
         put(call.response, "offset", -1)
 
 
+@fault("limit on the age", CONFIG_APIS, "A topic accepts records from a producer whose clock is days behind.")
+def ignores_the_age_limit_of_timestamps(call: Call) -> None:
+    override_config(call, "message.timestamp.before.max.ms", str(2**63 - 1))
+
+
 @fault("stops at an open transaction", "list_offsets", "A read_committed consumer that seeks by time skips a transaction that commits later.")
 def searches_beyond_open_transactions(call: Call) -> None:
     if _searches(call):
@@ -51,6 +58,14 @@ def counts_the_transaction_timeout_from_the_producers_start(call: Call) -> None:
         call.memory[name] = time.monotonic() + call.request["transaction_timeout_ms"] / 1000
     elif time.monotonic() > call.memory[name]:
         call.response = {"error_code": CODES["PRODUCER_FENCED"]}
+
+
+@fault("old records is not expired", "produce", "An idempotent producer fails after it has written a record with an old timestamp.")
+def expires_producers_by_the_time_of_their_records(call: Call) -> None:
+    for batch in (each for each in batches(call.request) if each.producer_id >= 0):
+        if call.memory.get(batch.producer_id):
+            answer_produce(call, error_code=CODES["OUT_OF_ORDER_SEQUENCE_NUMBER"], base_offset=-1)
+        call.memory[batch.producer_id] = batch.max_timestamp < now_ms() - 7 * DAY_MS
 
 
 @fault("numbers wrap around", "produce", "An idempotent producer fails after two billion records.")

@@ -71,6 +71,10 @@ class SessionConsumer:
         self._failing.remove(partition)
         del self.positions[partition]
 
+    def restart(self) -> None:
+        """As after a lost response: the next requests are full ones, and name the sessions that they replace."""
+        self._sessions = {node: Session(session.id) for node, session in self._sessions.items()}
+
     def close(self) -> None:
         for node, session in self._sessions.items():
             if session.id:
@@ -98,7 +102,7 @@ class SessionConsumer:
             for topic, _ in wanted.keys() - self._failing:
                 context.client.forget(topic)
             return {}
-        is_valid = set(results) <= set(wanted) if session.id else set(results) == set(wanted)
+        is_valid = set(results) <= set(wanted) if session.epoch > 0 else set(results) == set(wanted)
         context.require(is_valid, "partitions", set(results), "only those of the session, and all of them in its first response")
         if response.get("session_id"):
             self._sessions[node] = Session(response["session_id"], session.epoch + 1, wanted)

@@ -187,3 +187,20 @@ def epoch_bump(context: Context) -> None:
         producer = Producer(context, producer_id=producer.id, producer_epoch=producer.epoch)
         log.expect_stored(producer.batch(log, some_records(3)))
     log.verify()
+
+
+@IDEMPOTENCE.scenario("a new epoch reaches each partition separately", "After a delivery timeout on one partition, a Java producer fails on its others.")
+def epochs_by_partition(context: Context) -> None:
+    """Kafka's producer keeps the old epoch on a partition until the batches that are in flight there are acknowledged."""
+    context.require_version("init_producer_id", 3)
+    (failed, healthy), producer = (Log(context, each) for each in create_partitions(context, 2)), Producer(context)
+    for log in (failed, healthy):
+        log.expect_stored(producer.batch(log, some_records(2)))
+    delayed = producer.batch(healthy, some_records(2))
+    producer.epoch, producer.sequences = producer.epoch + 1, {}
+    failed.expect_stored(producer.batch(failed, some_records(2)))
+    healthy.expect_stored(delayed)
+    healthy.expect_duplicate(delayed)
+    for log in (healthy, failed):
+        log.expect_stored(producer.batch(log, some_records(2)))
+        log.verify()

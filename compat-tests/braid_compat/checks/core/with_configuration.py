@@ -190,7 +190,8 @@ def refused_batches(context: Context) -> None:
     neighbor.verify()
 
 
-@RECORDS.scenario("a topic's own codec keeps records and sequences", "With compression.type on a topic, records are changed or retries are stored twice.")
+@RECORDS.scenario("a topic's own codec keeps records and sequences", "With compression.type on a topic, records are changed or retries are stored twice.",
+                  ("create_topics",))
 def topic_codec(context: Context) -> None:
     """It does not matter to a client whether the broker really changes the codec."""
     producer = Producer(context)

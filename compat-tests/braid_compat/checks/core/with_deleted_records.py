@@ -79,7 +79,7 @@ def lagging_consumer(context: Context) -> None:
     consumer = SessionConsumer(context, {partition: 2})
     consumer.expect({partition: written[2:]})
     trim(context, partition, 6)
-    trim(context, partition, 3)  # a repeated or late request must not bring records back
+    delete_records(context, {partition: 3})  # a late request may be refused, but must not bring records back
     for position in (2, 5):  # the one that the session already has, and a new one
         consumer.positions[partition] = position
         consumer.expect_error(partition, "OFFSET_OUT_OF_RANGE")

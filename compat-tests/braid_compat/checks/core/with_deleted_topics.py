@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import dataclasses
 
-from braid_compat.checks.context import Context, errors_in
+from braid_compat.checks.context import Context, errors_in, lasting_errors_in
 from braid_compat.checks.core.commits import COMMITS
 from braid_compat.checks.core.consumer_groups import settled_group
 from braid_compat.checks.core.consuming import CONSUMING
 from braid_compat.checks.core.fetch_session import SESSION_VERSIONS, SessionConsumer
 from braid_compat.checks.core.idempotence import IDEMPOTENCE, Log, Producer
 from braid_compat.checks.core.samples import noise
-from braid_compat.checks.core.topic_administration import ADMINISTRATION, SIZE_LIMIT, create, delete, expect_gone, expect_success
+from braid_compat.checks.core.topic_administration import ADMINISTRATION, SIZE_LIMIT, create, delete, expect_configs, expect_gone, expect_success
 from braid_compat.checks.offsets import NO_OFFSET, commit, commit_body, entries_of, expect_committed, fetch_committed, new_group_id
 from braid_compat.checks.partitions import (
     EARLIEST,
@@ -33,6 +33,9 @@ from braid_compat.checks.topics import await_topic, create_partitions, create_to
 from braid_compat.client.topics import partitions_of
 from braid_compat.protocol.records import Record, encode_batch, now_ms
 
+ID_VERSIONS = {"fetch": 13}
+DELETION_WAIT_MS = 1500
+SUFFIXES = ("0", "-0", ".x")
 MISSING = ("UNKNOWN_TOPIC_OR_PARTITION", "UNKNOWN_TOPIC_ID", "NOT_LEADER_OR_FOLLOWER", "INCONSISTENT_TOPIC_ID")  # each makes a client refresh its metadata
 
 
@@ -51,7 +54,9 @@ def create_again(context: Context, name: str, partition_count: int = 1) -> None:
 @COMMITS.scenario("commits are deleted with their topic", "After a topic is deleted and created again, its consumers skip the first records.")
 def commits(context: Context) -> None:
     doomed, (kept,) = create_partitions(context, 2), create_partitions(context, 1)
-    name, stopped, active = doomed[0][0], new_group_id(context), settled_group(context, 1, doomed[0][0])
+    name, stopped = doomed[0][0], new_group_id(context)
+    with context.set_up("joining a group"):
+        active = settled_group(context, 1, name)
     write_each(context, {each: some_records(5) for each in (*doomed, kept)})
     commit(context, stopped, dict.fromkeys((*doomed, kept), 5))
     active.members[0].commit(dict.fromkeys((*doomed, kept), 5))
@@ -120,6 +125,55 @@ def sessions(context: Context) -> None:
             consumer.positions[doomed] = 0
             consumer.expect(written)
             consumer.close()
+
+
+@CONSUMING.scenario("the id of a deleted topic does not lead to its namesake", "A running consumer continues at its old position, and skips new records.")
+def old_id(context: Context) -> None:
+    context.require_version("fetch", ID_VERSIONS["fetch"])
+    partition = create_topic(context), 0
+    expect_log(context, partition, write(context, partition, some_records(2)))
+    body = fetch_body({partition: 2}, max_wait_ms=0)
+    body["topics"][0]["topic_id"] = context.client.topic(partition[0]).id
+    delete_topic(context, partition[0])
+    create_again(context, partition[0])
+    expect_log(context, partition, write(context, partition, some_records(5)))
+    for _ in context.every_version("fetch", lowest=ID_VERSIONS):
+        context.expect_error(context.ask("fetch", **body), *MISSING)
+
+
+@CONSUMING.scenario("a waiting fetch survives the deletion of one of its topics", "Deleting a topic makes its consumers time out or lose their connection.")
+def waiting_fetch(context: Context) -> None:
+    doomed, kept = (create_topic(context), 0), (create_topic(context), 0)
+    receive = context.send("fetch", connection="consumer", **fetch_body({doomed: 0, kept: 0}, min_bytes=1 << 20, max_wait_ms=DELETION_WAIT_MS))
+    written = write(context, kept, some_records(2))
+    delete_topic(context, doomed[0])
+    results = partitions_of("fetch", receive())
+    context.expect("errors that say nothing of a missing topic", [each for each in lasting_errors_in(results.get(doomed, {})) if each not in MISSING], [])
+    context.expect("errors of the other topic", lasting_errors_in(results.get(kept, {})), [])
+    expect_log(context, kept, written)
+
+
+@ADMINISTRATION.scenario("a deletion spares the topics and groups with longer names", "Deleting the topic or group 'orders' damages 'orders-0' or 'orders2'.")
+def longer_names(context: Context) -> None:
+    name, group, producer = create_topic(context), new_group_id(context), Producer(context)
+    logs, groups = [Log(context, (name + suffix, 0)) for suffix in SUFFIXES], [group + suffix for suffix in SUFFIXES]
+    with context.set_up("creating topics"):
+        expect_success(context, create(context, *(new_topic(context, log.partition[0], configs={SIZE_LIMIT: 500_000}) for log in logs)))
+    offsets, batches = {log.partition: 1 for log in logs}, [producer.batch(log, some_records(2)) for log in logs]
+    for log, sent in zip(logs, batches):
+        await_topic(context, log.partition[0], 1)
+        log.expect_stored(sent)
+    for each in (group, *groups):
+        commit(context, each, {(name, 0): 0, **offsets})
+    delete_topic(context, name)
+    if context.cluster.shared_versions("delete_groups"):
+        context.call("delete_groups", groups_names=[group])  # another scenario judges the result
+    for log, sent in zip(logs, batches):
+        log.expect_duplicate(sent)
+        log.verify()
+        expect_configs(context, log.partition[0], {SIZE_LIMIT: 500_000})
+    for each in groups:
+        expect_committed(context, each, offsets)
 
 
 @ADMINISTRATION.scenario("a missing topic does not disturb the others of a request", "Deleting one topic stops the clients that also use other topics.")

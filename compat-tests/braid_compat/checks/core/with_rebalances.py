@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from braid_compat.checks.context import Context, only
+import itertools
+
+from braid_compat.checks.context import Context, errors_in, only
 from braid_compat.checks.core.consumer_groups import (
     DEFAULT_SESSION_MS,
     GROUPS,
@@ -13,12 +15,18 @@ from braid_compat.checks.core.consumer_groups import (
     follower_of,
 )
 from braid_compat.checks.groups import ASSIGNING, JOINING, REBALANCING, STABLE, SYNCING, Group, Member, settle
-from braid_compat.checks.offsets import NO_OFFSET, commit_body, expect_committed
+from braid_compat.checks.offsets import NO_OFFSET, commit, commit_body, expect_committed
 from braid_compat.checks.topics import create_topic
 from braid_compat.client.routing import polls
 
 SHORT_REBALANCE_MS = 6000
 OUTLASTED_SESSION_MS = 8000
+
+
+def start(groups: list[Group]) -> None:
+    """The first rebalance is a set-up step, because the scenarios of consumer_groups.py judge it."""
+    with groups[0].context.set_up("joining a group"):
+        settle(*groups)
 
 
 def settled_groups(context: Context, *sessions_ms: tuple[int, ...]) -> list[Group]:
@@ -28,7 +36,7 @@ def settled_groups(context: Context, *sessions_ms: tuple[int, ...]) -> list[Grou
     for group, own in zip(groups, sessions_ms):
         for session_ms in own:
             group.add(session_ms=session_ms)
-    settle(*groups)
+    start(groups)
     return groups
 
 
@@ -83,6 +91,14 @@ def leaving(context: Context) -> None:
     settle(*groups, seconds=prompt_seconds(context))
 
 
+@GROUPS.scenario("a rebalance does not wait for an id that was given back", "A consumer that stops while it is starting delays the next rebalance.")
+def returned_id(context: Context) -> None:
+    group, = settled_groups(context, (DEFAULT_SESSION_MS,))
+    group.add(session_ms=DEFAULT_SESSION_MS).abandon_id()
+    group.add()
+    settle(group, seconds=prompt_seconds(context))
+
+
 @GROUPS.scenario("a rebalance does not wait beyond the session of a dead member", "A consumer that crashes during a rebalance stops its group for minutes.")
 def crashing(context: Context) -> None:
     topic = create_topic(context, 3)
@@ -91,7 +107,7 @@ def crashing(context: Context) -> None:
     before_join.add()
     crashed = before_join.add(session_ms=SHORT_SESSION_MS)
     before_assignment.add(session_ms=SHORT_SESSION_MS)
-    settle(*groups)
+    start(groups)
     begin_rebalance(before_join, crashed)
     before_join.members.remove(crashed)
     before_assignment.members.remove(leader := begin_assignment(before_assignment))
@@ -105,13 +121,28 @@ def crashing(context: Context) -> None:
         context.expect_error(member.heartbeat(), *STALE)
 
 
+@GROUPS.scenario("a group becomes empty when its last members vanish", "The offsets of a stopped application cannot be reset, nor its group deleted.")
+def emptying(context: Context) -> None:
+    crashed, left, mixed = groups = settled_groups(context, (SHORT_SESSION_MS,), (DEFAULT_SESSION_MS,), (SHORT_SESSION_MS, DEFAULT_SESSION_MS))
+    offsets = {(crashed.topic, 0): 1}
+    begin_assignment(left)
+    for member in list(left.members):
+        member.reconnect()
+        member.leave()
+    mixed.members[1].leave()  # the rebalance then waits for a member that has crashed
+    for group in groups:
+        context.eventually(lambda group=group: commit(context, group.id, offsets),  # type: ignore[misc]
+                           crashed.members[0].session_ms / 1000 + prompt_seconds(context))
+        expect_committed(context, group.id, offsets)
+
+
 @GROUPS.scenario("a stuck member is dropped after the rebalance timeout", "One consumer that hangs in its processing stops its whole group.")
 def stalling(context: Context) -> None:
     topic = create_topic(context, 2)
     before_join, before_assignment = groups = [Group(context, topic) for _ in range(2)]
     for group in groups:
         group.add(session_ms=DEFAULT_SESSION_MS, rebalance_ms=SHORT_REBALANCE_MS)
-    settle(*groups)
+    start(groups)
     begin_rebalance(before_join, before_join.members[0])
     stuck = [before_join.members[0], begin_assignment(before_assignment)]
     for member in stuck:
@@ -161,6 +192,44 @@ def disturbances(context: Context) -> None:
     settle(*groups, seconds=prompt_seconds(context))
 
 
+@GROUPS.scenario("a late SyncGroup gets its assignment", "A consumer that is slower than its group's leader gets no partitions.")
+def late_sync(context: Context) -> None:
+    group, = settled_groups(context, (DEFAULT_SESSION_MS,) * 2)
+    begin_rebalance(group, late := follower_of(group))
+    late.is_stalled = True
+
+    def is_assigned() -> None:
+        for member in group.members:
+            member.step()
+        if not late.is_leader:  # a broker may choose another leader in each generation
+            context.expect("states of the other members", {each.state for each in group.members if each is not late}, {STABLE})
+
+    context.eventually(is_assigned)
+    late.is_stalled = False
+    settle(group, seconds=prompt_seconds(context))
+
+
+@GROUPS.scenario("a static member is replaced or removed in the middle of a rebalance",
+                 "A consumer with group.instance.id that restarts during a rebalance gets no partitions, or its removal does not end the wait for it.")
+def static_disturbances(context: Context) -> None:
+    for api, lowest in STATIC_VERSIONS.items():
+        context.require_version(api, lowest)
+    topic = create_topic(context, 3)
+    new_follower, new_leader, removing = groups = [Group(context, topic) for _ in range(3)]
+    for group, name in itertools.product(groups, ("first", "second")):
+        group.add(instance_id=name, session_ms=DEFAULT_SESSION_MS)
+    start(groups)
+    for group, is_leader in ((new_follower, False), (new_leader, True)):
+        begin_assignment(group)
+        old = next((each for each in group.members if each.instance_id and each.is_leader == is_leader), group.members[0])
+        group.members.remove(old)
+        group.add(instance_id=old.instance_id, session_ms=old.session_ms).step()
+    begin_rebalance(removing, removed := removing.members[0])
+    removing.members.remove(removed)
+    context.expect("errors", errors_in(removed.call("leave_group", members=[{"member_id": "", "group_instance_id": removed.instance_id}])), [])
+    settle(*groups, seconds=prompt_seconds(context))
+
+
 @GROUPS.scenario("static members take part in rebalances and expire",
                  "With group.instance.id, a restart stalls the next rebalance, or the partitions of a crashed consumer are never reassigned.")
 def static_members(context: Context) -> None:
@@ -171,7 +240,7 @@ def static_members(context: Context) -> None:
     for group in groups:
         group.add(instance_id="first", session_ms=DEFAULT_SESSION_MS)
         group.add(instance_id="second", session_ms=SHORT_SESSION_MS if group is expiring else DEFAULT_SESSION_MS)
-    settle(*groups)
+    start(groups)
     expiring.members.pop()
 
     def restart(group: Group, old: Member) -> None:

@@ -166,3 +166,52 @@ def session_positions(context: Context) -> None:
             consumer.expect({})
             consumer.close()
         positions = first.positions
+
+
+@CONSUMING.scenario("a session reports the end of a partition that is added to it", "After a rebalance, a Java consumer has no lag for an idle partition.")
+def added_partition(context: Context) -> None:
+    """The partition has no records to deliver, so the broker waits before it responds."""
+    first, added = create_neighbors(context)[:2]
+    write(context, added, some_records(3))
+    expect_end(context, added, 3)
+
+    def learns_the_end(consumer: SessionConsumer) -> None:
+        consumer.expect({})
+        context.expect("high_watermark", consumer.reported.get(added, {}).get("high_watermark"), 3)
+
+    for _ in context.every_version("fetch", lowest=SESSION_VERSIONS):
+        consumer = SessionConsumer(context, {first: 0}, max_wait_ms=5 * WAIT_MS)
+        consumer.expect({})
+        consumer.positions[added] = 3
+        context.eventually(functools.partial(learns_the_end, consumer))
+        consumer.close()
+
+
+@CONSUMING.scenario("a paused partition does not wake a session", "A Java consumer that has paused or lost a partition with records polls in a busy loop.")
+def paused_partition(context: Context) -> None:
+    idle, paused = create_neighbors(context)[:2]
+    consumer = SessionConsumer(context, {idle: 0, paused: 0})
+    consumer.expect({paused: write(context, paused, some_records(2))})
+    position = consumer.positions.pop(paused)
+    written = write(context, paused, some_records(2))
+    expect_idle_wait(context, consumer, leader_of(context, idle))
+    consumer.positions[paused] = position
+    consumer.expect({paused: written})
+    consumer.close()
+
+
+@CONSUMING.scenario("a full fetch replaces the session that it names", "After a lost response, a Java consumer rejects every later one, or misses records.")
+def replaced_session(context: Context) -> None:
+    busy, idle, dropped = partitions = create_partitions(context, 3)
+    positions = dict.fromkeys(partitions, 0)
+    for _ in context.every_version("fetch", lowest=SESSION_VERSIONS):
+        consumer = SessionConsumer(context, positions)
+        consumer.expect({})
+        written = write_each(context, {each: some_records(2) for each in (busy, dropped)})
+        consumer.expect(written)
+        ends, consumer.positions = consumer.positions, {each: positions[each] for each in (busy, idle)}
+        consumer.restart()
+        consumer.expect({busy: written[busy]})
+        consumer.expect({idle: write(context, idle, some_records(1))})
+        consumer.close()
+        positions = ends | consumer.positions

@@ -47,6 +47,16 @@ def unset_maximum(context: Context) -> None:
     expect_searches(context, partition, written)
 
 
+@IDEMPOTENCE.scenario("a producer of old records is not expired at once", "An idempotent producer that replays old events fails, or writes duplicates.")
+def old_records(context: Context) -> None:
+    log, producer = Log(context), Producer(context)
+    log.verify()  # with a recent record, retention spares the partition
+    for age_ms in (0, 30 * DAY_MS, 400 * DAY_MS, 0):
+        log.expect_stored(sent := producer.batch(log, [Record(None, b"event", timestamp=now_ms() - age_ms)]))
+        log.expect_duplicate(sent)
+    log.verify()
+
+
 @IDEMPOTENCE.scenario("sequence numbers wrap around", "An idempotent producer fails after two billion records in one partition.")
 def wrapping(context: Context) -> None:
     """Kafka takes any first sequence from a producer that it does not know, because it may have expired the producer's state."""

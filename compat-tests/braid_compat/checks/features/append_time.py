@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import dataclasses
 
-from braid_compat.checks.context import Context
+from braid_compat.checks.context import Context, NotSupported, errors_in
 from braid_compat.checks.core.idempotence import Log, Producer
 from braid_compat.checks.core.samples import DAY_MS, usable_codecs, with_headers
 from braid_compat.checks.core.with_time import expect_searches
 from braid_compat.checks.features.cleaning import create_offered_topic, probe_settings
-from braid_compat.checks.features.settings import change_settings
+from braid_compat.checks.features.settings import change_settings, described
 from braid_compat.checks.partitions import at_offsets, expect_log, produce, produce_body, some_records
 from braid_compat.checks.scenario import Feature
 from braid_compat.checks.topics import create_topic
@@ -19,6 +19,7 @@ from braid_compat.protocol.records import encode_batch, now_ms
 from braid_compat.results import FEATURES
 
 CONFIGS = {"message.timestamp.type": "LogAppendTime"}
+AGE_LIMITS = ("message.timestamp.before.max.ms", "message.timestamp.difference.max.ms")  # the first has replaced the second
 
 
 def probe(context: Context) -> None:
@@ -78,3 +79,17 @@ def change(context: Context) -> None:
         change_settings(context, TOPIC, partition[0], {"message.timestamp.type": kind})
         context.eventually(lambda kind=kind: append(kind == "LogAppendTime"))  # type: ignore[misc]
         expect_log(context, partition, written)
+
+
+@APPEND_TIME.scenario("a limit on the age of timestamps applies only to the producer's own",
+                      "Records with a wrong clock get into a topic that should refuse them, or a topic with LogAppendTime refuses late records.",
+                      optional_apis=("describe_configs",))
+def age_limit(context: Context) -> None:
+    known = described(context, TOPIC, create_topic(context))
+    if not (limit := {key: DAY_MS for key in AGE_LIMITS if key in known}):
+        raise NotSupported("the broker describes no limit on timestamps")
+    limited, exempt = (create_topic(context, configs=limit), 0), (create_offered_topic(context, {**limit, **CONFIGS}), 0)
+    late = encode_batch([dataclasses.replace(each, timestamp=now_ms() - 2 * DAY_MS) for each in some_records(2)])
+    context.expect_error(produce(context, limited, late), "INVALID_TIMESTAMP")
+    context.expect("errors with LogAppendTime", errors_in(produce(context, exempt, late)), [])
+    context.expect("base_offset after a refused batch", produce(context, limited, encode_batch(some_records(1)))["base_offset"], 0)

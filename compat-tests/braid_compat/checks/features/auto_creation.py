@@ -1,12 +1,9 @@
 """Topics that are created when a client first asks for them."""
 
-import dataclasses
-
 from braid_compat.checks.context import Context, Failure, NotSupported, SwitchedOff, errors_in
-from braid_compat.checks.partitions import at_offsets, expect_log, produce, some_records
+from braid_compat.checks.partitions import read, some_records, write
 from braid_compat.checks.scenario import Feature
 from braid_compat.checks.topics import await_topic, require_deletion
-from braid_compat.protocol.records import encode_batch
 from braid_compat.results import FEATURES
 
 SETTING = "auto.create.topics.enable"
@@ -51,11 +48,8 @@ def creation(context: Context) -> None:
         count = context.eventually(lambda name=name: auto_created(context, name))  # type: ignore[misc]
         context.require(count > 0, "number of partitions", count, "at least 1")
     await_topic(context, name, count)
-    records = some_records(2)
-    result = produce(context, (name, count - 1), encode_batch(records))
-    context.expect("errors", errors_in(result), [])
-    if result["log_append_time_ms"] != -1:  # the topic has the broker's defaults
-        records = [dataclasses.replace(each, timestamp=result["log_append_time_ms"]) for each in records]
-    expect_log(context, (name, count - 1), at_offsets(records, 0))
+    written = write(context, (name, count - 1), some_records(2))
+    stored = read(context, (name, count - 1), 0, len(written))  # the broker's defaults may replace the timestamps
+    context.expect("offsets and values", [(each.offset, each.value) for each in stored], [(each.offset, each.value) for each in written])
     if context.client.version_of("metadata") >= CHOICE_VERSION:
         context.expect_error(context.ask("metadata", topics=[{"name": declined}], allow_auto_topic_creation=False), "UNKNOWN_TOPIC_OR_PARTITION")

@@ -159,6 +159,28 @@ def isolation(context: Context) -> None:
         context.require(latest >= history.end(partition), "latest offset after the commit", latest, f"at least {history.end(partition)}")
 
 
+@TRANSACTIONS.scenario("the oldest open transaction decides what is stable",
+                       "With several producers, read_committed consumers get records that may still be aborted, or wait for all transactions to end.")
+def overlapping(context: Context) -> None:
+    partition, history, protocols = (create_topic(context), 0), History(context), newest_versions(context)
+    long, short = (Producer(context, context.name("producer"), versions) for versions in (protocols[0], protocols[-1]))
+
+    def expect_stable_until(opened: Written) -> None:
+        first_open = opened[partition][0].offset
+        read(context, partition, 0, history.end(partition))
+        _expect_held_back(context, partition, [each for each in history.visible[partition] if each.offset < first_open], first_open)
+
+    history.plain(partition)
+    history.committed(oldest := long.write(partition), short.write(partition), long.write(partition))
+    short.commit()
+    history.aborted(newest := short.write(partition))
+    expect_stable_until(oldest)
+    long.commit()
+    expect_stable_until(newest)
+    short.abort()
+    history.verify()
+
+
 @TRANSACTIONS.scenario("a consumer with a fetch session follows transactions",
                        "A running read_committed consumer stalls after a commit, or gets aborted records.")
 def fetch_session(context: Context) -> None:
@@ -245,6 +267,10 @@ def expiry(context: Context) -> None:
     after = write(context, partition, some_records(1))
     context.eventually(lambda: expect_records(context, read(context, partition, committed=True), after), seconds)
     context.expect_error(producer.try_end(committed=True), *FENCED)
+    restarted = Producer(context, producer.transactional_id, newest_versions(context)[-1])  # its commit must not include the expired records
+    after += restarted.write(partition)[partition]
+    restarted.commit()
+    expect_records(context, read(context, partition, 0, after[-1].offset + 1, committed=True), after)
 
 
 @TRANSACTIONS.scenario("open transactions are listed and described", "Tools and Flink cannot find the transactions that block consumers.",

@@ -7,6 +7,9 @@ import time
 
 from braid_compat.checks.context import Context, errors_in
 from braid_compat.checks.core.fetch_session import SessionConsumer
+from braid_compat.checks.core.samples import noise
+from braid_compat.checks.core.topic_administration import SIZE_LIMIT
+from braid_compat.checks.core.with_configuration import LOW_LIMIT, TOO_LARGE
 from braid_compat.checks.core.with_deleted_records import trim
 from braid_compat.checks.core.with_deleted_topics import create_again, delete_topic
 from braid_compat.checks.core.with_rebalances import begin_rebalance
@@ -116,6 +119,10 @@ def times(context: Context) -> None:
         context.expect("offsets for read_committed", [list_offset(context, partition, at, committed=True)["offset"] for at in (base, after.timestamp)], [0, -1])
     producer.commit()
     context.eventually(lambda: context.expect("offset after the commit", list_offset(context, partition, after.timestamp, True)["offset"], after.offset))
+    last, = write(context, partition, [Record(None, b"older than the marker", timestamp=base + 30)])
+    read(context, partition, 0, last.offset + 1, committed=True)
+    found = list_offset(context, partition, last.timestamp, committed=True)["offset"]
+    context.require(after.offset < found <= last.offset, "offset of a record behind the marker", found, f"{last.offset}, or that of the marker")
 
 
 @TRANSACTIONS.scenario("a transaction's offsets are settled during a rebalance", "After a rebalance, consumers wait forever for stable offsets.")
@@ -194,4 +201,28 @@ def idle_producer(context: Context) -> None:
     for _ in polls(seconds - context.cluster.timeout + (AMPLE_TIMEOUT_MS - SHORT_TIMEOUT_MS) / 1000):
         transact(busy)
     transact(idle)
+    history.verify()
+
+
+@TRANSACTIONS.scenario("a transaction that has ended cannot end the other way",
+                       "After a lost response, an application takes a committed transaction for aborted and repeats it, or the other way round.")
+def opposite_outcome(context: Context) -> None:
+    partition, name, history = (create_topic(context), 0), context.name("producer"), History(context)
+    for versions, is_committed in itertools.product(newest_versions(context), (True, False)):
+        producer = Producer(context, name, versions)
+        (history.committed if is_committed else history.aborted)(producer.write(partition))
+        context.expect("errors", errors_in(producer.try_end(is_committed)), [])
+        context.expect_error(producer.try_end(not is_committed), *FENCED)
+    history.verify()
+
+
+@TRANSACTIONS.scenario("a transaction whose batch is refused can be aborted", "One record that is too large stops a transactional producer for good.")
+def refused_batch(context: Context) -> None:
+    partition, name, history = (create_topic(context, configs={SIZE_LIMIT: LOW_LIMIT}), 0), context.name("producer"), History(context)
+    for versions in newest_versions(context):
+        producer = Producer(context, name, versions)
+        context.expect_error(producer.try_write({partition: [Record(None, noise(2 * LOW_LIMIT))]}), *TOO_LARGE)
+        producer.abort()
+        history.committed(producer.write(partition))
+        producer.commit()
     history.verify()
