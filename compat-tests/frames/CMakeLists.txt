@@ -13,6 +13,8 @@ foreach(kind admin_scale altered bad_batches clock consumer_groups deployment de
   endif()
 endforeach()
 braid_python_test(frames.quiet_topics quiet_topics_test.py)
+braid_python_test(frames.injected_faults injected_faults_test.py)
+braid_python_test(frames.thread_limit thread_limit_test.py)
 braid_python_test(frames.name_case name_case_test.py)
 braid_python_test(frames.missing_calls missing_calls_test.py ARGS Serving)
 braid_python_test(frames.missing_calls_in_compare missing_calls_test.py FULL TIMEOUT 1800 ARGS Comparing)

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <pthread.h>
 #include <sched.h>
 #include <stdlib.h>
 #include <string.h>
@@ -175,6 +176,15 @@ extern "C" ssize_t vmsplice(int pipe, const iovec* pieces, size_t count, unsigne
 extern "C" int socket(int family, int type, int protocol) noexcept {
   static const auto real = next<int (*)(int, int, int)>("socket");
   return family == AF_INET6 && has("no-ipv6") ? fail(EAFNOSUPPORT) : real(family, type, protocol);
+}
+
+/// With "no-threads-from", the thread with that number and all later ones fail to start.
+extern "C" int pthread_create(pthread_t* thread, const pthread_attr_t* attributes, void* (*run)(void*),
+                              void* argument) noexcept {
+  static const auto real = next<int (*)(pthread_t*, const pthread_attr_t*, void* (*)(void*), void*)>("pthread_create");
+  static std::atomic<long> count = 0;
+  const long first_failing = number_of("no-threads-from");
+  return first_failing > 0 && ++count >= first_failing ? EAGAIN : real(thread, attributes, run, argument);
 }
 
 extern "C" int get_nprocs() noexcept {

@@ -7,6 +7,7 @@
 
 #include "protocol/base/check.h"
 #include "storage/env/io_scheduler.h"
+#include "storage/env/start_thread.h"
 #include "storage/errors.h"
 #include "storage/limits.h"
 #include "storage/threads/background_work.h"
@@ -28,11 +29,11 @@ StoreThreads::StoreThreads(LogStore& store, const protocol::Clock& clock, std::f
       scheduler_(scheduler) {
   if (concurrent_ != nullptr) {
     concurrent_->set_concurrent(true);
-    syncer_ = std::thread([this] { sync(); });
-    allocator_.thread = std::thread([this] { allocate(); });
+    syncer_ = start_thread([this] { sync(); });
+    allocator_.thread = start_thread([this] { allocate(); });
   }
-  writer_ = std::thread([this] { write(); });
-  maintenance_.thread = std::thread([this] { maintain(); });
+  writer_ = start_thread([this] { write(); });
+  maintenance_.thread = start_thread([this] { maintain(); });
 }
 
 StoreThreads::~StoreThreads() {
