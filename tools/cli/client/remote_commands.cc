@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 #include <algorithm>
 #include <set>
+#include <span>
 #include <utility>
 
+#include "broker/client/group_commits.h"
 #include "broker/client/groups.h"
 #include "broker/client/share_groups.h"
 #include "broker/client/topics.h"
@@ -21,6 +23,8 @@ namespace {
 using RemoteAction = RemoteRequest::Action;
 
 constexpr double kRemoteProgressSeconds = 2;
+/// Few enough that their offsets are still current when the last of them is restored.
+constexpr std::size_t kRestoredGroupsPerFetch = 100;
 
 /// `closed` counts the connections that ended without a response, as they do if a broker does not know the request.
 Outcome<RemoteResponse> call_remote_once(ClientSession& session, const RemoteRequest& request,
@@ -72,13 +76,27 @@ struct GroupRestoreCounts {
   std::int64_t kept = 0;
 };
 
+using PresentCommits = client::ResultsByName<std::vector<client::GroupCommit>>;
+
+/// The offsets that the consumer groups among these have in the cluster.
+PresentCommits load_present_commits(ClientSession& session, std::span<const RestoredGroup> groups) {
+  std::vector<client::GroupToFetch> wanted;
+  for (const RestoredGroup& group : groups)
+    if (!group.is_share) wanted.push_back({group.id});
+  return wanted.empty() ? PresentCommits() : client::load_group_commits(session.cluster, wanted, session.deadline());
+}
+
 /// An offset that the group already has on a restored topic is newer than the saved one, and is kept.
-Outcome<GroupRestoreCounts> restore_group_offsets(ClientSession& session, const RestoredGroup& group, bool is_dry_run) {
+Outcome<GroupRestoreCounts> restore_group_offsets(ClientSession& session, const RestoredGroup& group,
+                                                  const PresentCommits& fetched, bool is_dry_run) {
   client::GroupOffsets present;
   if (!is_dry_run && group.is_share) {
     TRY(present, client::share_start_offsets(session.cluster, group.id, session.deadline()));
   } else if (!is_dry_run) {
-    TRY(present, client::committed_offsets(session.cluster, group.id, session.deadline()));
+    const auto& found = fetched.at(group.id);
+    if (found.has_error()) return found.error();
+    for (const client::GroupCommit& each : *found)
+      if (each.offset >= 0) present[each.topic][each.partition] = each.offset;
   }
   GroupRestoreCounts counts;
   std::vector<client::GroupCommit> commits;
@@ -98,9 +116,10 @@ Outcome<GroupRestoreCounts> restore_group_offsets(ClientSession& session, const 
     TRY_DO(client::alter_share_offsets(session.cluster, group.id, starts, session.deadline()));
     return counts;
   }
-  TRY_DO(client::require_inactive(session.cluster, group.id, session.deadline()));
-  TRY_DO(client::commit_offsets(session.cluster, group.id, commits, session.deadline()));
-  return counts;
+  const Outcome<> committed = client::commit_offsets(session.cluster, group.id, commits, session.deadline());
+  if (committed.has_value()) return counts;
+  TRY_DO(client::require_inactive(session.cluster, group.id, session.deadline()));  // names the likely cause
+  return committed.error();
 }
 
 Outcome<> await_restored_topics(ClientSession& session, RemoteReport& report) {
@@ -120,9 +139,14 @@ Outcome<> restore_groups(ClientSession& session, bool is_dry_run, RemoteReport& 
   if (!is_dry_run) TRY_DO(await_restored_topics(session, report));
   boost::json::array rows;
   double noted_at = client::seconds_now();
+  PresentCommits fetched;
   for (const RestoredGroup& group : report.groups) {
     TRY_DO(session.deadline().check("the groups"));
-    const Outcome<GroupRestoreCounts> outcome = restore_group_offsets(session, group, is_dry_run);
+    if (!is_dry_run && rows.size() % kRestoredGroupsPerFetch == 0) {
+      const auto rest = std::span(report.groups).subspan(rows.size());
+      fetched = load_present_commits(session, rest.first(std::min(rest.size(), kRestoredGroupsPerFetch)));
+    }
+    const Outcome<GroupRestoreCounts> outcome = restore_group_offsets(session, group, fetched, is_dry_run);
     if (outcome.has_error())
       report.problems.push_back(
           fmt::format("group '{}' did not get its offsets: {}", excerpt(group.id), outcome.error().message));
