@@ -81,6 +81,16 @@ class BadUsage(CliCase):
             with self.subTest(command[:80]):
                 self.assert_fails(command, message, code=2)
 
+    def test_an_option_of_kcat_or_rpk_gets_a_hint(self):
+        self.bootstrap = f"127.0.0.1:{reserve_port()}"
+        for guess, meant in (("consume t -o beginning", "--offset earliest"), ("consume t -o end", "--offset latest"), ("consume t -o 5", "--offset OFFSET"),
+                             ("consume t -o -5", "--last N"), ("consume t -o s@1700000000000", "--since"), ("consume t -o :end", "--offset earliest"),
+                             ("consume t --offset start", "--offset earliest"), ("consume t --offset=-5", "--last N"), ("consume t -c5", "--max-messages"),
+                             ("consume t --num 5", "--max-messages"), ("consume t -J", "--format json"), ("consume t -G g", "--group"),
+                             ("produce t -z lz4", "--compression"), ("produce t -f %k", "--key-separator"), ("list -X a=b", "--command-config")):
+            with self.subTest(guess):
+                self.assert_fails(f"topic {guess}", f", use {meant}", code=2)
+
     def test_the_message_is_in_the_users_terms(self):
         self.bootstrap = f"127.0.0.1:{reserve_port()}"
         for command, message in (("group list one two three", "braid group list: these arguments were not expected: one two three\n"),

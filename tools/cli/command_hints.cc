@@ -49,6 +49,36 @@ constexpr auto kCommandSynonyms = std::to_array<CommandSynonyms>({
     {"decommission", "cluster drain"},
 });
 
+/// Options of other tools, and what to use instead with the command that has this name.
+struct OptionSynonyms {
+  std::string_view command;  // empty: any that connects to a cluster
+  std::string_view guesses;
+  std::string_view advice;
+};
+
+constexpr auto kOptionSynonyms = std::to_array<OptionSynonyms>({
+    {"consume", "-c,--num,--count", "--max-messages N"},
+    {"consume", "-e,-C,-q,-u",
+     "no option for that; the command prints only records, and stops at the end without --follow"},
+    {"consume", "-G,--group-id", "--group GROUP, with --join and --follow to become a member"},
+    {"consume", "-K", "--fields key,value with --separator TEXT"},
+    {"consume", "-D,-Z,-O,--meta-only,--property,--formatter-property", "--fields LIST or --format-string TEXT"},
+    {"consume", "--partitions", "--partition N"},
+    {"consume", "--read-committed", "--isolation-level, whose default is read_committed"},
+    {"consume", "--timeout-ms", "--idle-timeout-ms N with --follow"},
+    {"produce", "-z,--compression-codec", "--compression CODEC"},
+    {"produce", "-Z,--tombstone", "--null-marker TEXT"},
+    {"produce", "-f", "--key-separator TEXT or --json to say what a line holds"},
+    {"produce", "-l,-P", "no option for that; the command reads a record from each line of standard input"},
+    {"produce", "--property,--reader-property", "--key-separator TEXT, --null-marker TEXT or --header KEY=VALUE"},
+    {"create", "--topic-config", "--config KEY=VALUE"},
+    {"", "-J,--json,--output,--pretty-print", "--format json"},
+    {"",
+     "-X,-F,--user,--password,--sasl-mechanism,--tls-enabled,--consumer.config,--producer.config,--consumer-property,"
+     "--producer-property,--command-property",
+     "--command-config FILE for the properties of a client"},
+});
+
 /// Adds the paths below `command` that end with these words.
 void find_commands(const CLI::App& command, std::string_view end, std::vector<std::string>& paths) {
   for (const CLI::App* const each : subcommands_of(command)) {
@@ -95,6 +125,25 @@ std::string subcommand_hint(const CLI::App& command, std::string_view word) {
   std::string hint;
   for (const std::string& path : paths) hint += fmt::format("{}`{}`", hint.empty() ? "; did you mean " : " or ", path);
   return hint.empty() ? hint : hint + "?";
+}
+
+std::string option_hint(const CLI::App& command, std::string_view option) {
+  if (command.get_option_no_throw("--command-config") == nullptr) return {};
+  for (const OptionSynonyms& each : kOptionSynonyms)
+    if ((each.command.empty() || each.command == command.get_name()) &&
+        std::ranges::count(split_list(each.guesses), option) > 0)
+      return fmt::format("; instead of {}, use {}", option, each.advice);
+  return {};
+}
+
+std::string_view option_for_foreign_offset(std::string_view text) {
+  if (text == "beginning" || text == "start" || text == "oldest") return "--offset earliest";
+  if (text == "end" || text == "newest") return "--offset latest";
+  if (text == "stored") return "--group GROUP";
+  if (text == ":end") return "--offset earliest, without --follow";
+  if (text.find('@') <= 1) return "--since TIME or --until TIME";
+  if (parse_integer(text).value_or(0) < 0) return "--last N";
+  return text.find(':') != std::string_view::npos ? "--offset N with --max-messages N" : "";
 }
 
 }  // namespace braid::broker

@@ -16,4 +16,11 @@ std::string command_path(const CLI::App* command);
 /// another tool uses, or a typing error. Empty if it is none of those.
 std::string subcommand_hint(const CLI::App& command, std::string_view word);
 
+/// "; use …" for an option of kcat, rpk or Kafka's scripts that `command` has under another name. Otherwise empty.
+std::string option_hint(const CLI::App& command, std::string_view option);
+
+/// The options of `braid topic consume` for a position as kcat and rpk write it, such as `beginning` or `-5`. Empty for
+/// any other text.
+std::string_view option_for_foreign_offset(std::string_view text);
+
 }  // namespace braid::broker

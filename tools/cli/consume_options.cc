@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "broker/client/last_records.h"
+#include "tools/cli/command_hints.h"
 
 namespace braid::broker {
 namespace {
@@ -19,8 +20,8 @@ void add_consume_range_options(CLI::App& command, ConsumeOptions& options) {
                  [&options](const std::string& text) -> std::string {
                    if (text == "latest") options.timestamp = client::kLatest;
                    if (text == "latest" || text == "earliest") return {};
-                   if (parse_integer(text).value_or(0) < 0)
-                     return "it cannot be negative; --last N prints the last records";
+                   if (const std::string_view meant = option_for_foreign_offset(text); !meant.empty())
+                     return fmt::format("expected earliest, latest or an offset; for {}, use {}", excerpt(text), meant);
                    return take_integer<std::int64_t>(options.offset, 0)(text);
                  });
   const auto take_bound = [&options](const TakeText& take) -> TakeText {

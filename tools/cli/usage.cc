@@ -46,9 +46,25 @@ std::string unexpected_words_text(const CLI::App& command, const std::vector<std
     const std::string name = word.substr(0, word.find('='));
     if (std::ranges::count(names, name) > 0)
       return fmt::format("{}; {} must follow `{}`", text, name, command_path(&command));
+    if (const std::string hint = option_hint(command, name.starts_with("--") ? name : name.substr(0, 2)); !hint.empty())
+      return text + hint;
     if (name.starts_with("--")) return text + did_you_mean(name, known);
   }
   return text;
+}
+
+/// In kcat and rpk, -o is where a consumer starts. Empty unless it was used like that.
+std::string misused_format_text(const CLI::App& command) {
+  const CLI::Option* const format = command.get_option_no_throw("--format");
+  if (format == nullptr || command.get_option_no_throw("--offset") == nullptr || command.get_name() != "consume")
+    return {};
+  for (const std::string& value : format->results()) {
+    if (value == "text" || value == "json") continue;
+    const std::string_view meant = option_for_foreign_offset(value);
+    return fmt::format("-o means --format, which is text or json, not {}; to choose where to start, use {}",
+                       excerpt(value), meant.empty() ? "--offset OFFSET" : meant);
+  }
+  return {};
 }
 
 /// Rewords the messages of CLI11 that show its own terms.
@@ -102,8 +118,9 @@ void report_usage_error(const CLI::App& app, const CLI::ParseError& error) {
   // A mistyped option is the cause of most other errors, so it comes first.
   std::vector<std::string> unexpected = app.remaining(true);
   std::erase(unexpected, "--");
-  const std::string problem =
-      unexpected.empty() ? plain_parser_message(error.what()) : unexpected_words_text(*command, unexpected);
+  std::string problem =
+      unexpected.empty() ? misused_format_text(*command) : unexpected_words_text(*command, unexpected);
+  if (problem.empty()) problem = plain_parser_message(error.what());
   std::cerr << fmt::format("{0}: {1}\nRun `{0} --help` for more information.\n", command_path(command),
                            protocol::printable(problem));
 }

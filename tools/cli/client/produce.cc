@@ -23,8 +23,7 @@ namespace braid::broker {
 
 namespace {
 
-constexpr std::size_t kInputLineBytesMax = 64 << 20;               // keeps a request below socket.request.max.bytes
-constexpr std::size_t kJsonLineBytesMax = 6 * kInputLineBytesMax;  // a byte may be written as \u0000
+constexpr std::size_t kInputLineBytesMax = 64 << 20;  // keeps a request below socket.request.max.bytes
 constexpr std::size_t kInputChunkBytes = 64 << 10;
 constexpr double kInputLingerSeconds = 0.005;  // lets a pipe refill, so that batches stay large
 constexpr double kFlushIntervalSeconds = 0.1;  // for input that trickles in without such a pause
@@ -43,7 +42,7 @@ class LineProducer {
         options_(options),
         producer_(session.cluster, options.producer),
         due_(options.due),
-        lines_(keeps_all_bytes(options), options.json_input ? kJsonLineBytesMax : kInputLineBytesMax) {}
+        lines_(keeps_all_bytes(options), kInputLineBytesMax) {}
 
   Outcome<> run() {
     TRY_DO(due_.start(session_, options_.producer));
