@@ -42,7 +42,7 @@ Outcome<> Consumer::refresh_topic(const Deadline& deadline) {
   if (seconds_now() < refresh_at_) return {};
   TRY(TopicMetadata latest, cluster_.topic(options_.topic, IfMissing::kFail, deadline));
   if (!topic_.id.unset() && !latest.id.unset() && latest.id != topic_.id)
-    return Failure{"topic " + options_.topic + " was deleted and created again"};
+    return Failure{"topic " + options_.topic + " was deleted and created again", false, ErrorCode::kUnknownTopicId};
   topic_ = std::move(latest);
   refresh_at_ = seconds_now() + kMetadataAgeSecondsMax;
   for (std::int32_t partition = 0; options_.reads_new_partitions && partition < topic_.partition_count(); ++partition)

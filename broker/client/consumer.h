@@ -47,6 +47,8 @@ class Consumer {
   bool finished() const { return stopped_ || (options_.ends && unfinished_partitions().empty()); }
   /// The next offset of each partition.
   const PartitionOffsets& positions() const { return options_.positions; }
+  /// During a call of the record handler: whether the broker has set that record's timestamp.
+  bool is_append_time() const { return records_.is_append_time(); }
 
  private:
   std::int64_t end_of(std::int32_t partition) const;

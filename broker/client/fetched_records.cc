@@ -64,6 +64,7 @@ Outcome<bool> FetchedRecords::read_batch(const protocol::RecordBatch& batch, std
                                          const Take& take) {
   const auto body = protocol::record_body(batch, kBatchContentBytesMax, decompressor_, content_);
   if (body.has_error()) return unreadable_batch(batch.base_offset(), body.error().message());
+  is_append_time_ = batch.timestamp_type() == protocol::TimestampType::kLogAppendTime;
   protocol::RecordIterator records(batch, *body);
   while (true) {
     const auto next = records.next();

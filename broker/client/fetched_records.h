@@ -19,6 +19,8 @@ class FetchedRecords {
   /// Calls `take` for the records from `position` up to `end` (exclusive), and advances `position` past them and past
   /// all that is left out. Returns false if `take` did.
   Outcome<bool> read(const FetchedPartition& fetched, std::int64_t& position, std::int64_t end, const Take& take);
+  /// During a call of `take`: whether the broker has set that record's timestamp.
+  bool is_append_time() const { return is_append_time_; }
 
  private:
   Outcome<bool> read_batch(const protocol::RecordBatch& batch, std::int64_t& position, std::int64_t end,
@@ -26,6 +28,7 @@ class FetchedRecords {
 
   protocol::Decompressor decompressor_;
   protocol::Bytes content_;
+  bool is_append_time_ = false;
 };
 
 }  // namespace braid::client

@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shlex
 import subprocess
 import time
 import unittest
@@ -115,8 +116,29 @@ class Produce(OneBroker):
                             ('{"value":"","headers":{"a":"b"}}', "has headers that"), ('{"value":"","timestamp":1.5}', "has a timestamp that")):
             self.assert_fails("topic produce strict --json", f"line 2 {cause}.* 1 record", stdin=b'{"value":"v"}\n' + line.encode())
 
+    def test_a_line_of_json_has_a_limit(self):
+        self.assert_fails("topic produce bounded --json", f"line 1 is longer than {64 << 20} bytes", stdin=b'{"value":"' + b"a" * (64 << 20))
+        self.assert_fails("topic produce bounded --json", "line 1 has more than 1000000 JSON values", stdin=b"[" + b"0," * 1_000_000 + b"0]")
+
 
 class Consume(OneBroker):
+    def test_rpks_format_option_gets_a_hint(self):
+        self.write("formatted", [{"value": "v"}])
+        self.assert_fails("topic consume formatted -f json", "json does not exist; -f means --follow, and the output format is --format json")
+
+    def test_no_control_character_reaches_a_terminal_or_the_log(self):
+        text = "a\x7f\x85\x9b\u2028b"
+        self.write("controls", [{"key": text, "value": text, "headers": [{"key": text, "value": text}]}])
+        self.braid("topic consume controls --group", text)
+        for command in ("topic consume controls --fields key,headers,value", "topic consume controls -o json", "group list", "group list -o json"):
+            shown = subprocess.run(["script", "-qec", shlex.join(self.words(command)), "/dev/null"], stdin=subprocess.DEVNULL, capture_output=True,
+                                   timeout=PATIENCE_SECONDS, check=True).stdout.decode()
+            self.assertIn(r"a\u007f\u0085\u009b\u2028b" if "json" in command else r"a\x7f\xc2\x85\xc2\x9b\xe2\x80\xa8b", shown)
+            self.assertNotIn("\x9b", shown)
+        self.assertEqual(self.braid("topic consume controls"), f"{text}\n", "a pipe gets the bytes")
+        self.braid("group delete", text)
+        self.assertNotIn("\x9b", "".join(self.broker.logged("operation=DeleteGroups")))
+
     def test_an_offset_beyond_the_end_gets_a_message(self):
         self.braid("topic produce three", stdin=b"a\nb\nc\n")
         self.assert_fails("topic consume three --offset 99", "offset 99 is beyond the end of three-0, which is 3", code=0)

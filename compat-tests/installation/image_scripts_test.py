@@ -5,6 +5,7 @@ import json
 import pathlib
 import subprocess
 import tempfile
+import time
 import unittest
 
 from harness.broker import PATIENCE_SECONDS, PROGRAM, Broker, clean_environment, eventually
@@ -17,7 +18,7 @@ from harness.transaction_calls import Session
 PACKAGING = pathlib.Path(__file__).resolve().parents[2] / "packaging"
 ENTRY = PACKAGING / "docker-run"
 TOOLS = ("kafka-topics", "kafka-topics.sh", "kafka-broker-api-versions", "kafka-console-producer", "kafka-console-consumer", "kafka-consumer-groups",
-         "kafka-configs", "kafka-cluster", "kafka-metadata-quorum", "kafka-storage", "kafka-acls", "cub")
+         "kafka-configs", "kafka-cluster", "kafka-metadata-quorum", "kafka-storage", "kafka-acls", "kafka-get-offsets", "cub")
 
 
 class Entry(ServerProcess):
@@ -104,6 +105,13 @@ class EntryScript(ScriptTest):
         login = "security.protocol=SASL_PLAINTEXT sasl.mechanism=PLAIN sasl.username=shop sasl.password=hush"
         self.shell(f"braid topic list -b 127.0.0.1:{port} --command-config <(printf '%s\\n' {login})")
 
+    def test_a_users_password_may_contain_any_punctuation(self):
+        port, password = reserve_port(), '"a]\\${b}='
+        self.start_entry(port, KAFKA_LISTENERS=f"SASL_PLAINTEXT://127.0.0.1:{port}", KAFKA_CLIENT_USERS="shop", KAFKA_CLIENT_PASSWORDS=password)
+        for mechanism in ("PLAIN", "SCRAM-SHA-512"):
+            login = f'security.protocol=SASL_PLAINTEXT sasl.mechanism={mechanism} sasl.username=shop "sasl.password=$SECRET"'
+            self.shell(f"braid topic list -b 127.0.0.1:{port} --command-config <(printf '%s\\n' {login})", SECRET=password)
+
     def test_the_listed_topics_exist_once_the_broker_is_ready(self):
         for variables in ({"KAFKA_CREATE_TOPICS": "orders:3:1, stock:1:1:compact,"},
                           {"KAFKA_CREATE_TOPICS": "orders:3:1\nstock:1:1:compact,delete\n", "KAFKA_CREATE_TOPICS_SEPARATOR": "$'\\n'"}):
@@ -114,7 +122,36 @@ class EntryScript(ScriptTest):
             self.assertIn("compact", stock["configs"]["cleanup.policy"])
 
 
-class KafkaTools(ScriptTest):
+class ConsumerTest(ScriptTest):
+    address = ""
+
+    def start_consumer(self, *arguments):
+        command = [self.folder / "kafka-console-consumer", "--bootstrap-server", self.address, *arguments]
+        consumer = subprocess.Popen(command, env=clean_environment(self.variables), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        self.enterContext(consumer)
+        self.addCleanup(consumer.kill)
+        return consumer
+
+    def consume_across_an_outage(self, seconds):
+        port = reserve_port()
+        self.address = f"127.0.0.1:{port}"
+        broker = self.start_entry(port, KAFKA_OFFSETS_TOPIC_NUM_PARTITIONS="1")
+        produce = f"braid topic produce t -b {self.address}"
+        self.shell(f"echo before | {produce}")
+        *resuming, ended = (self.start_consumer("--topic", "t", "--from-beginning", *more)
+                            for more in (["--max-messages", "2"], ["--max-messages", "2", "--group", "g"], []))
+        self.assertEqual([each.stdout.readline() for each in (*resuming, ended)], ["before\n"] * 3)
+        broker.stop()
+        time.sleep(seconds)
+        ended.terminate()
+        self.assertIn("Processed a total of 1 messages", ended.communicate(timeout=PATIENCE_SECONDS)[1])
+        broker.start()
+        self.shell(f"echo after | {produce}")
+        for consumer in resuming:
+            self.assertEqual((consumer.communicate(timeout=PATIENCE_SECONDS)[0], consumer.returncode), ("after\n", 0))
+
+
+class KafkaTools(ConsumerTest):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
@@ -146,8 +183,8 @@ class KafkaTools(ScriptTest):
         self.assertEqual(self.shell("kafka-console-consumer $B --topic seeds --from-beginning --max-messages 1 --property print.key=false"), "v\n")
         self.assertIn("readers", self.shell("kafka-consumer-groups $B --list").splitlines())
         self.assertIn("seeds", self.shell("kafka-consumer-groups $B --describe --group readers"))
-        self.shell("kafka-console-consumer $B --topic seeds --from-beginning --max-messages 1 --group $'red\\e[31m'")
-        self.assertNotIn("\x1b", self.shell("kafka-consumer-groups $B --list; kafka-consumer-groups $B --describe --all-groups"))
+        self.shell("kafka-console-consumer $B --topic seeds --from-beginning --max-messages 1 --group $'red\\e[31m\\xc2\\x9b'")
+        self.assertNotRegex(self.shell("kafka-consumer-groups $B --list; kafka-consumer-groups $B --describe --all-groups"), "[\x1b\x9b]")
 
     def test_the_consumer_takes_a_separator_a_timeout_and_client_properties(self):
         self.shell("kafka-topics $B --create --topic pairs; echo k:v | braid topic produce pairs $B --key-separator :")
@@ -168,18 +205,28 @@ class KafkaTools(ScriptTest):
         self.assertIn("workers", self.shell("braid group list $B"))
         self.assertNotIn("workers", self.shell("kafka-consumer-groups $B --list"))
 
-    def start_consumer(self, *arguments):
-        command = [self.folder / "kafka-console-consumer", "--bootstrap-server", self.address, *arguments]
-        consumer = subprocess.Popen(command, env=clean_environment(self.variables), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-        self.enterContext(consumer)
-        self.addCleanup(consumer.kill)
-        return consumer
-
     def test_the_consumer_waits_for_its_topic(self):
         consumer = self.start_consumer("--topic", "later", "--max-messages", "1")
         self.assertIn("waiting for topic later", consumer.stderr.readline())
         self.shell("kafka-topics $B --create --topic later; echo first | braid topic produce later $B")
         self.assertEqual((*consumer.communicate(timeout=PATIENCE_SECONDS), consumer.returncode), ("first\n", "Processed a total of 1 messages\n", 0))
+
+    def test_the_consumer_outlives_a_restart(self):
+        self.consume_across_an_outage(0)
+
+    def test_the_consumer_continues_with_a_topic_that_is_created_again(self):
+        create = "braid topic create again $B; echo $VALUE | braid topic produce again $B"
+        self.shell(create, VALUE="old")
+        consumers = [self.start_consumer("--topic", "again", "--from-beginning", "--max-messages", "2", *more) for more in ([], ["--group", "again"])]
+        self.assertEqual([each.stdout.readline() for each in consumers], ["old\n"] * 2)
+        eventually(lambda: json.loads(self.shell("braid group describe again -o json $B"))["lag"] == 0, "the commit")
+        self.shell(f"braid topic delete again $B; {create}", VALUE="new")
+        self.assertEqual([each.communicate(timeout=PATIENCE_SECONDS)[0] for each in consumers], ["new\n"] * 2)
+
+    def test_the_producers_separator_has_no_escapes(self):
+        self.shell(r"""braid topic create slashed $B
+            printf '%s\n' 'k\tv' | kafka-console-producer $B --topic slashed --property parse.key=true --property 'key.separator=\t'""")
+        self.assertEqual(self.shell("braid topic consume slashed --fields key,value --separator : $B"), "k:v\n")
 
     def test_the_consumer_reports_its_count_after_a_timeout_and_an_interruption(self):
         self.shell("kafka-topics $B --create --topic counted; seq 2 | braid topic produce counted $B")
@@ -218,7 +265,8 @@ class KafkaTools(ScriptTest):
         self.shell("""kafka-topics $B --create --topic kept
             kafka-configs $B --alter --entity-type topics --entity-name kept --add-config 'cleanup.policy=[compact,delete],retention.ms=77'
             kafka-configs $B --alter --user shop --add-config 'SCRAM-SHA-256=[iterations=8192,password=a],SCRAM-SHA-512=[password=b]'
-            kafka-configs $B --alter --user till --add-config 'SCRAM-SHA-512=[password=c,iterations=5000]'""")
+            kafka-configs $B --alter --user till --add-config 'SCRAM-SHA-512=[password=c,iterations=5000]'
+            kafka-configs $B --alter --user with-comma --add-config 'SCRAM-SHA-512=[password=a,"b]'""")
         self.assertRegex(self.shell("kafka-configs $B --describe --topic kept"), r"(?s)compact,delete.*77")
         self.assertRegex(self.shell("braid user list $B"), r"(?s)SCRAM-SHA-256 +8192.*SCRAM-SHA-512 +4096.*till +SCRAM-SHA-512 +5000")
 
@@ -239,12 +287,12 @@ class KafkaTools(ScriptTest):
             self.assertEqual(tool.communicate(timeout=PATIENCE_SECONDS)[0], "Created topic early.\n")
 
     def test_other_forms_name_the_braid_command(self):
-        for command, instead in (("kafka-topics $B --describe --under-replicated-partitions", "braid topic"),
+        for command, instead in (("kafka-topics $B --describe --delete-config a", "braid topic"),
                                  ("kafka-topics $B --delete", "braid topic"),
                                  ("kafka-topics $B --create --list --topic a", "braid topic"),
                                  ("kafka-console-consumer $B --topic t --group g --partition 0", "braid topic consume"),
                                  ("kafka-console-consumer $B --topic t --group g --consumer-property group.id=h", "braid topic consume"),
-                                 ("kafka-console-consumer $B --topic t --property print.offset=true", "braid topic consume"),
+                                 ("kafka-console-consumer $B --topic t --property print.epoch=true", "braid topic consume"),
                                  ("kafka-console-consumer $B --topic t --group ''", "braid topic consume"),
                                  ("kafka-console-producer $B --topic t --property null.marker= --property parse.key=true", "braid topic produce"),
                                  ("kafka-consumer-groups $B --group g --reset-offsets", "braid group"),

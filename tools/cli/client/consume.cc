@@ -30,6 +30,7 @@ constexpr std::size_t kOutputChunkBytes = 64 << 10;
 constexpr double kStalledOutputSeconds = 1;   // how long an interrupted command waits for its reader
 constexpr double kConsumerIdleSeconds = 0.1;  // between two looks for a topic or an assignment
 constexpr double kLeaveGroupSeconds = 5;      // if that fails, the member's session expires
+constexpr double kLastCommitSeconds = 30;     // after an interruption; Kafka's consumer closes within that time too
 
 /// One of the command's topics.
 struct ConsumedTopic {
@@ -174,6 +175,7 @@ class RecordPrinter {
   bool print(ConsumedTopic& topic, std::int32_t partition, const protocol::Record& record) {
     if (!topic.started.contains(partition) && is_before_start(record)) return true;
     topic.started.insert(partition);
+    style_.is_append_time = topic.consumer && topic.consumer->is_append_time();
     buffer_ += session_.options.json ? record_as_json(topic.name, partition, record, style_)
                                      : record_as_text(topic.name, partition, record, format_, style_);
     if (buffer_.size() >= kOutputChunkBytes && flush().has_error()) return false;
@@ -204,7 +206,7 @@ class RecordPrinter {
   const ClientSession& session_;
   const ConsumeOptions& options_;
   const RecordFormat format_;
-  const RecordStyle style_;
+  RecordStyle style_;
   std::string buffer_;
   std::int64_t count_ = 0;
   Outcome<> written_;
@@ -266,7 +268,9 @@ class Consumption {
     if (!options_.conditions.empty()) TRY_DO(topic.selection.emplace(session_, topic.name, options_.conditions).load());
     if (options_.joins_group) {
       if (!member_) member_.emplace(session_.cluster, *options_.group, options_.topics);
-      return assign(topic, member_->partitions(topic.name));
+      std::vector<std::int32_t> assigned = member_->partitions(topic.name);  // perhaps of a deleted topic of that name
+      std::erase_if(assigned, [&](std::int32_t index) { return index >= metadata->partition_count(); });
+      return assign(topic, assigned);
     }
     TRY_DO(metadata->require_partition(options_.partition.value_or(0)));
     return assign(topic,
@@ -303,29 +307,48 @@ class Consumption {
 
   /// With --follow, all topics are read in turn. Otherwise one is read to its end before the next.
   Outcome<> poll() {
-    std::vector<client::Consumer*> active;
+    std::vector<ConsumedTopic*> active;
     for (ConsumedTopic& topic : topics_)
       if (topic.consumer && !topic.consumer->finished() && (options_.follow || active.empty()))
-        active.push_back(&*topic.consumer);
+        active.push_back(&topic);
     if (active.empty() && options_.follow) pause();
     // A topic without records must not hold up the backlog of another.
     const bool may_wait = std::exchange(is_idle_, true);
-    for (client::Consumer* const consumer : active) {
+    for (ConsumedTopic* const topic : active) {
       if (!printer_.wants_more()) break;
-      const PartitionOffsets before = consumer->positions();
+      const PartitionOffsets before = topic->consumer->positions();
       const std::int32_t share_ms = std::max(client::kFetchWaitMs / static_cast<std::int32_t>(active.size()), 1);
-      TRY_DO(consumer->poll(session_.deadline(), may_wait && is_idle_ ? share_ms : 0));
-      is_idle_ = is_idle_ && consumer->positions() == before;
+      const Outcome<> polled = topic->consumer->poll(session_.deadline(), may_wait && is_idle_ ? share_ms : 0);
+      is_idle_ = is_idle_ && topic->consumer->positions() == before;
+      if (polled.has_error()) TRY_DO(await_again(*topic, polled.error()));
     }
     return {};
   }
 
+  /// With --wait-for-topic, a deleted topic is awaited like one that never existed. Any other failure is returned.
+  Outcome<> await_again(ConsumedTopic& topic, const Failure& failure) {
+    using enum protocol::ErrorCode;
+    if (!options_.waits_for_topic || (failure.code != kUnknownTopicOrPartition && failure.code != kUnknownTopicId) ||
+        client::interrupt_signal() != 0)
+      return failure;
+    session_.note("warning: " + failure.message);
+    topic.consumer.reset();
+    topic.is_found = false;
+    if (topic.timestamp == client::kLatest) topic.timestamp = client::kEarliest;
+    return {};
+  }
+
+  /// An interruption ends the first attempt, which may be waiting for the end of an outage.
   Outcome<> commit(ConsumedTopic& topic) {
     if (!options_.group || !topic.consumer || topic.consumer->positions() == topic.committed) return {};
     topic.committed = topic.consumer->positions();
-    const client::Deadline limit = session_.deadline().uninterruptible();
-    if (member_) return member_->commit(topic.name, topic.committed, limit);
-    return client::commit_offsets(session_.cluster, *options_.group, {{topic.name, topic.committed}}, limit);
+    const auto send = [&](const client::Deadline& limit) {
+      if (member_) return member_->commit(topic.name, topic.committed, limit);
+      return client::commit_offsets(session_.cluster, *options_.group, {{topic.name, topic.committed}}, limit);
+    };
+    Outcome<> sent = send(session_.deadline());
+    if (sent.has_value() || client::interrupt_signal() == 0) return sent;
+    return send(session_.deadline().within(kLastCommitSeconds).uninterruptible());
   }
 
   bool is_finished() const {
@@ -368,6 +391,10 @@ Outcome<> run_topic_consume(ClientSession& session, const ConsumeOptions& option
   }
   Consumption consumption(session, options);
   Outcome<> outcome = consumption.run();
+  // In rpk, -f takes a format.
+  if (outcome.has_error() && outcome.error().code == protocol::ErrorCode::kUnknownTopicOrPartition && options.follow &&
+      std::ranges::count(options.topics, "json") + std::ranges::count(options.topics, "text") > 0)
+    outcome = Failure{outcome.error().message + "; -f means --follow, and the output format is --format json or text"};
   // Scripts search for this line of Kafka's console consumer, so it has no prefix.
   if (options.prints_count)
     std::fputs(fmt::format("Processed a total of {} messages\n", consumption.count()).c_str(), stderr);

@@ -24,14 +24,6 @@ bool is_kafka_consumer_group(const client::GroupSummary& group) {
          (group.protocol.empty() || group.protocol == "consumer");
 }
 
-Outcome<std::set<std::string>> list_kafka_consumer_groups(ClientSession& session) {
-  TRY(const auto groups, client::list_groups(session.cluster, session.deadline()));
-  std::set<std::string> names;
-  for (const client::GroupSummary& group : groups)
-    if (is_kafka_consumer_group(group)) names.insert(group.id);
-  return names;
-}
-
 /// As in Kafka, the lag of an offset beyond the end is negative.
 KafkaGroupRow kafka_group_row(const std::string& group, const std::string& topic, std::int32_t index,
                               const PartitionProgress& partition) {
@@ -81,6 +73,14 @@ void print_kafka_group_state(const client::GroupSummary& group) {
 
 }  // namespace
 
+Outcome<std::set<std::string>> list_kafka_consumer_groups(ClientSession& session) {
+  TRY(const auto groups, client::list_groups(session.cluster, session.deadline()));
+  std::set<std::string> names;
+  for (const client::GroupSummary& group : groups)
+    if (is_kafka_consumer_group(group)) names.insert(group.id);
+  return names;
+}
+
 Outcome<> report_kafka_group_names(ClientSession& session, const KafkaReportOptions& /*options*/) {
   TRY(const std::set<std::string> names, list_kafka_consumer_groups(session));
   std::string text;
@@ -106,7 +106,7 @@ Outcome<> report_kafka_groups(ClientSession& session, const KafkaReportOptions& 
       return write_output(
           fmt::format("\nError: Executing consumer group command failed due to "
                       "org.apache.kafka.common.errors.GroupIdNotFoundException: Group {} {}.\n",
-                      name, group ? "is not a consumer group" : "not found"));
+                      protocol::printable(name), group ? "is not a consumer group" : "not found"));
     }
     const GroupProgress& progress = loaded.at(group->summary.id);
     if (progress.failure) return *progress.failure;

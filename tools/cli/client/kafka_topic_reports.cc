@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "broker/client/topics.h"
+#include "broker/config/value.h"
 #include "protocol/base/printable.h"
 #include "protocol/messages/32_describe_configs.h"
 #include "protocol/messages/46_list_partition_reassignments.h"
@@ -50,25 +51,35 @@ Outcome<KafkaReassignments> load_kafka_reassignments(ClientSession& session, con
   return found;
 }
 
+struct KafkaPartitionText {
+  std::string line;  // without the eligible leader replicas
+  std::string elr_columns;
+  std::int32_t leader = client::kNoLeader;
+  std::size_t replication_factor = 0;  // without the replicas that a reassignment is adding
+  std::size_t isr_count = 0;
+};
+
 struct KafkaTopicText {
   protocol::Uuid id;
-  std::size_t replication_factor = 0;
-  std::map<std::int32_t, std::string> partitions;
+  std::map<std::int32_t, KafkaPartitionText> partitions;
 };
 
 void add_kafka_partition(const std::string& name, const protocol::DescribeTopicPartitionsResponse::Partition& partition,
                          const KafkaReassignments& reassignments, KafkaTopicText& topic) {
   const auto found = reassignments.find({name, partition.partition_index});
   const KafkaReassignment move = found == reassignments.end() ? KafkaReassignment() : found->second;
-  if (partition.partition_index == 0)
-    topic.replication_factor =
-        partition.replica_nodes.size() - std::min(move.adding_count, partition.replica_nodes.size());
+  KafkaPartitionText& text = topic.partitions[partition.partition_index];
+  text.leader = partition.leader_id.value;
+  text.replication_factor =
+      partition.replica_nodes.size() - std::min(move.adding_count, partition.replica_nodes.size());
+  text.isr_count = partition.isr_nodes.size();
   const auto optional_ids = [](const auto& ids) { return ids ? kafka_id_list(*ids) : std::string("N/A"); };
-  topic.partitions[partition.partition_index] = fmt::format(
-      "\tTopic: {}\tPartition: {}\tLeader: {}\tReplicas: {}\tIsr: {}{}\tElr: {}\tLastKnownElr: {}\n", name,
-      partition.partition_index, partition.leader_id.value < 0 ? "none" : std::to_string(partition.leader_id.value),
-      kafka_id_list(partition.replica_nodes), kafka_id_list(partition.isr_nodes), move.columns,
-      optional_ids(partition.eligible_leader_replicas), optional_ids(partition.last_known_elr));
+  text.line =
+      fmt::format("\tTopic: {}\tPartition: {}\tLeader: {}\tReplicas: {}\tIsr: {}{}", name, partition.partition_index,
+                  partition.leader_id.value < 0 ? "none" : std::to_string(partition.leader_id.value),
+                  kafka_id_list(partition.replica_nodes), kafka_id_list(partition.isr_nodes), move.columns);
+  text.elr_columns = fmt::format("\tElr: {}\tLastKnownElr: {}\n", optional_ids(partition.eligible_leader_replicas),
+                                 optional_ids(partition.last_known_elr));
 }
 
 /// A response is a page of the partitions, and names the one at which the next page begins.
@@ -85,7 +96,7 @@ Outcome<> load_kafka_topics(ClientSession& session, client::Names names, const K
     TRY(const auto response, broker->call<protocol::DescribeTopicPartitionsResponse>(request, deadline));
     for (const auto& listed : response.topics) {
       const std::string name(listed.name.value_or(""));
-      Outcome<KafkaTopicText>& topic = loaded.try_emplace(name, KafkaTopicText{listed.topic_id, 0, {}}).first->second;
+      Outcome<KafkaTopicText>& topic = loaded.try_emplace(name, KafkaTopicText{listed.topic_id, {}}).first->second;
       if (const Outcome<> valid = client::require_no_error("describe topic " + name, listed.error_code);
           valid.has_error())
         topic = valid.error();
@@ -100,15 +111,34 @@ Outcome<> load_kafka_topics(ClientSession& session, client::Names names, const K
   return {};
 }
 
-Outcome<> print_kafka_topic(const std::string& name, const client::TopicConfigs& configs, const KafkaTopicText& topic) {
+std::string kafka_topic_line(const std::string& name, const client::TopicConfigs& configs, const KafkaTopicText& topic,
+                             bool needs_settings) {
   std::string settings;
   for (const auto& [key, config] : configs)
     if (!config.is_built_in)
       settings += fmt::format("{}{}={}", settings.empty() ? "" : ",", key, config.value.value_or("null"));
-  std::string text =
-      fmt::format("Topic: {}\tTopicId: {}\tPartitionCount: {}\tReplicationFactor: {}\tConfigs: {}\n", name,
-                  to_text(topic.id), topic.partitions.size(), topic.replication_factor, protocol::printable(settings));
-  for (const auto& [index, line] : topic.partitions) text += line;
+  if (needs_settings && settings.empty()) return {};
+  return fmt::format("Topic: {}\tTopicId: {}\tPartitionCount: {}\tReplicationFactor: {}\tConfigs: {}\n", name,
+                     to_text(topic.id), topic.partitions.size(),
+                     topic.partitions.empty() ? 0 : topic.partitions.begin()->second.replication_factor,
+                     protocol::printable(settings));
+}
+
+Outcome<> print_kafka_topic(const ClientSession& session, const KafkaReportOptions& options, const std::string& name,
+                            const client::TopicConfigs& configs, const KafkaTopicText& topic) {
+  std::string text = options.selects_partitions() ? "" : kafka_topic_line(name, configs, topic, options.with_overrides);
+  if (options.with_overrides) return write_output(text);
+  const auto setting = configs.find("min.insync.replicas");
+  const std::int64_t min_isr =
+      parse_integer(setting == configs.end() ? "" : setting->second.value.value_or("")).value_or(1);
+  for (const auto& [index, partition] : topic.partitions) {
+    const bool has_leader = std::ranges::count(session.cluster.live_brokers(), partition.leader) > 0;
+    if (!options.selects_partitions() || (options.unavailable && !has_leader) ||
+        (options.under_replicated && partition.isr_count < partition.replication_factor) ||
+        (options.under_min_isr && (!has_leader || std::cmp_less(partition.isr_count, min_isr))) ||
+        (options.at_min_isr && std::cmp_equal(partition.isr_count, min_isr)))
+      text += partition.line + (options.by_id ? "\tElr: N/A\tLastKnownElr: N/A\n" : partition.elr_columns);
+  }
   return write_output(text);
 }
 
@@ -173,7 +203,7 @@ Outcome<> report_kafka_topics(ClientSession& session, const KafkaReportOptions& 
     for (const std::string& name : batch) {
       if (configs.at(name).has_error()) return configs.at(name).error();
       if (topics.at(name).has_error()) return topics.at(name).error();
-      TRY_DO(print_kafka_topic(name, *configs.at(name), *topics.at(name)));
+      TRY_DO(print_kafka_topic(session, options, name, *configs.at(name), *topics.at(name)));
     }
   }
   return {};

@@ -15,6 +15,7 @@
 #include "broker/config/excerpt.h"
 #include "broker/config/time_text.h"
 #include "broker/config/value.h"
+#include "protocol/base/control_characters.h"
 #include "protocol/base/hex.h"
 #include "protocol/base/printable.h"
 #include "protocol/base/utf8.h"
@@ -50,9 +51,19 @@ std::string headers_text(protocol::RecordHeaders headers) {
   return text;
 }
 
+std::string kafka_headers_text(protocol::RecordHeaders headers, const RecordFormat& format) {
+  std::string text;
+  while (const auto header = headers.next())
+    text.append(text.empty() ? "" : format.headers_separator)
+        .append(protocol::as_text(header->key))
+        .append(":")
+        .append(header->value ? protocol::as_text(*header->value) : format.null_text);
+  return text.empty() ? "NO_HEADERS" : text;
+}
+
 /// None for a null key or value.
 std::optional<std::string> field_text(std::string_view topic, std::int32_t partition, const protocol::Record& record,
-                                      RecordField field, RecordStyle style) {
+                                      RecordField field, const RecordFormat& format, RecordStyle style) {
   const auto text_of = [](std::optional<protocol::ByteView> bytes) {
     return bytes ? std::optional<std::string>(protocol::as_text(*bytes)) : std::nullopt;
   };
@@ -78,6 +89,10 @@ std::optional<std::string> field_text(std::string_view topic, std::int32_t parti
       return text_of(record.value);
     case RecordField::kValueSize:
       return size_of(record.value);
+    case RecordField::kKafkaTimestamp:
+      return fmt::format("{}:{}", style.is_append_time ? "LogAppendTime" : "CreateTime", record.timestamp);
+    case RecordField::kKafkaHeaders:
+      return kafka_headers_text(record.headers, format);
   }
   return {};
 }
@@ -145,6 +160,18 @@ Outcome<> take_record_headers(boost::json::object& object, client::OutgoingRecor
   return {};
 }
 
+/// The commas and opening brackets outside strings. Each one makes the parser allocate a value.
+std::size_t count_json_values(std::string_view text) {
+  std::size_t count = 0;
+  bool is_in_string = false;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    if (text[i] == '"') is_in_string = !is_in_string;
+    if (!is_in_string && (text[i] == ',' || text[i] == '[' || text[i] == '{')) ++count;
+    if (text[i] == '\\') ++i;
+  }
+  return count;
+}
+
 }  // namespace
 
 std::vector<RecordField> parse_record_fields(std::string_view text) {
@@ -162,6 +189,34 @@ RecordFormat format_of_fields(std::span<const RecordField> fields, std::string_v
   for (const RecordField field : fields)
     format.pieces.push_back({std::string(format.pieces.empty() ? "" : separator), field});
   format.pieces.push_back({"\n", std::nullopt});
+  return format;
+}
+
+RecordFormat format_of_kafka_properties(const std::map<std::string, std::string>& properties) {
+  struct Column {
+    const char* property;
+    const char* label;
+    RecordField field;
+  };
+  constexpr auto kColumns = std::to_array<Column>({{"print.timestamp", "", RecordField::kKafkaTimestamp},
+                                                   {"print.partition", "Partition:", RecordField::kPartition},
+                                                   {"print.offset", "Offset:", RecordField::kOffset},
+                                                   {"print.headers", "", RecordField::kKafkaHeaders},
+                                                   {"print.key", "", RecordField::kKey},
+                                                   {"print.value", "", RecordField::kValue}});
+  const auto property = [&properties](const char* name, const char* fallback) {
+    const auto found = properties.find(name);
+    return found == properties.end() ? std::string(fallback) : found->second;
+  };
+  RecordFormat format{{}, property("null.literal", "null"), property("headers.separator", ",")};
+  for (const Column& column : kColumns) {
+    if (!equal_ignoring_case(trimmed(property(column.property, column.field == RecordField::kValue ? "true" : "")),
+                             "true"))
+      continue;
+    format.pieces.push_back(
+        {(format.pieces.empty() ? "" : property("key.separator", "\t")) + column.label, column.field});
+  }
+  if (!format.pieces.empty()) format.pieces.push_back({property("line.separator", "\n"), std::nullopt});
   return format;
 }
 
@@ -193,7 +248,8 @@ std::string record_as_text(std::string_view topic, std::int32_t partition, const
   for (const RecordFormat::Piece& piece : format.pieces) {
     line += piece.text;
     if (!piece.field) continue;
-    const std::string text = field_text(topic, partition, record, *piece.field, style).value_or(format.null_text);
+    const std::string text =
+        field_text(topic, partition, record, *piece.field, format, style).value_or(format.null_text);
     line += style.escapes ? protocol::printable(text) : text;
   }
   return line;
@@ -213,11 +269,13 @@ std::string record_as_json(std::string_view topic, std::int32_t partition, const
     put_record_bytes(item, "key", header->key);
     put_record_bytes(item, "value", header->value);
   }
-  return boost::json::serialize(object) + "\n";
+  return protocol::printable_json(boost::json::serialize(object)) + "\n";
 }
 
 Outcome<client::OutgoingRecord> parse_record_json(std::string_view line) {
   constexpr std::int64_t kNoTimestamp = -1;
+  constexpr std::size_t kValuesMax = 1'000'000;  // a parsed value takes dozens of times the memory of its text
+  if (count_json_values(line) > kValuesMax) return Failure{fmt::format("has more than {} JSON values", kValuesMax)};
   boost::system::error_code error;
   boost::json::value parsed = boost::json::parse(line, error);
   if (error || !parsed.is_object())

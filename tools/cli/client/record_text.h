@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -12,7 +13,19 @@
 
 namespace braid::broker {
 
-enum class RecordField { kPartition, kOffset, kTimestamp, kKey, kHeaders, kValue, kTopic, kKeySize, kValueSize };
+enum class RecordField {
+  kPartition,
+  kOffset,
+  kTimestamp,
+  kKey,
+  kHeaders,
+  kValue,
+  kTopic,
+  kKeySize,
+  kValueSize,
+  kKafkaTimestamp,
+  kKafkaHeaders
+};
 
 /// How a record is printed as text: each piece is literal text, followed by a field if it has one.
 struct RecordFormat {
@@ -23,18 +36,22 @@ struct RecordFormat {
 
   std::vector<Piece> pieces;
   std::string null_text;
+  std::string headers_separator = {};  // for kKafkaHeaders
 };
 
 /// Parses names such as "offset,key,value". Empty if one is unknown.
 std::vector<RecordField> parse_record_fields(std::string_view text);
 /// One line with the fields, joined by `separator`.
 RecordFormat format_of_fields(std::span<const RecordField> fields, std::string_view separator);
+/// What Kafka's console consumer prints with these properties of its formatter, such as `print.key`.
+RecordFormat format_of_kafka_properties(const std::map<std::string, std::string>& properties);
 /// Parses directives such as %k and %v, and backslash escapes.
 Outcome<RecordFormat> parse_record_format(std::string_view text);
 
 struct RecordStyle {
   bool escapes = false;  // control characters in the fields of a text become \xNN
   bool has_iso_times = false;
+  bool is_append_time = false;  // the broker has set the record's timestamp
 };
 
 std::string record_as_text(std::string_view topic, std::int32_t partition, const protocol::Record& record,

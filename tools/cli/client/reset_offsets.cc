@@ -106,6 +106,12 @@ boost::json::object announce_time(const ClientSession& session, std::int64_t tim
   return result;
 }
 
+Outcome<client::GroupOffsets> plan_offset_reset(ClientSession& session, const ResetOffsetsOptions& options,
+                                                client::GroupOffsets committed) {
+  TRY(const ResetScope scope, reset_scope(session, options, committed));
+  return new_offsets(session, options, scope, committed);
+}
+
 Outcome<> run_group_reset_offsets(ClientSession& session, const ResetOffsetsOptions& options) {
   namespace json = boost::json;
   json::object result = announce_time(session, options.timestamp);
@@ -113,8 +119,7 @@ Outcome<> run_group_reset_offsets(ClientSession& session, const ResetOffsetsOpti
   TRY(const auto group, client::describe_group(session.cluster, options.group, session.deadline()));
   const bool is_share_group = group && group->summary.type == "share";
   TRY(client::GroupOffsets committed, current_offsets(session, options.group, is_share_group));
-  TRY(const ResetScope scope, reset_scope(session, options, committed));
-  TRY(const client::GroupOffsets planned, new_offsets(session, options, scope, committed));
+  TRY(const client::GroupOffsets planned, plan_offset_reset(session, options, committed));
   json::array rows;
   for (const auto& [topic, offsets] : planned) {
     const PartitionOffsets& before = committed[topic];

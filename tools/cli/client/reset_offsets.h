@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/client/groups.h"
 #include "broker/client/offsets.h"
 #include "tools/cli/client/session.h"
 
@@ -22,14 +23,18 @@ struct ResetOffsetsOptions {
   bool execute = false;
 
   // The new offset: `offset`, else the committed one plus `shift`, else the one at `timestamp`.
-  std::optional<std::int64_t> offset;
-  std::optional<std::int64_t> shift;
+  std::optional<std::int64_t> offset = {};
+  std::optional<std::int64_t> shift = {};
   std::int64_t timestamp = client::kLatest;
 };
 
 /// Prints a time as it was understood, and returns it as the member `timestamp` of a JSON result. The negative values
 /// that stand for the start and the end of a partition are no times.
 boost::json::object announce_time(const ClientSession& session, std::int64_t timestamp);
+
+/// The offsets that a reset would commit.
+Outcome<client::GroupOffsets> plan_offset_reset(ClientSession& session, const ResetOffsetsOptions& options,
+                                                client::GroupOffsets committed);
 
 /// `braid group reset-offsets`. An offset outside a partition becomes its start or end.
 Outcome<> run_group_reset_offsets(ClientSession& session, const ResetOffsetsOptions& options);
