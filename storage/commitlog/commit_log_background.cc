@@ -112,7 +112,7 @@ void CommitLogBackground::abandon() {
 
 Result<Step> CommitLogBackground::write_out(Instant now) { return writer_->step(now); }
 
-std::optional<Instant> CommitLogBackground::next_write_out() const { return writer_->next_sync(); }
+std::optional<Instant> CommitLogBackground::next_write_out() const { return writer_->next_step(); }
 
 bool CommitLogBackground::wants_background_sync() const { return writer_->wants_background_sync(); }
 
@@ -251,7 +251,7 @@ void CommitLogBackground::discard_spare_files() {
 
 void CommitLogBackground::set_concurrent(bool enabled) {
   is_concurrent_ = enabled;
-  writer_->set_background_sync(enabled);
+  writer_->set_concurrent(enabled);
 }
 
 /// Shortly after a full disk, allocation takes its turn behind the tasks that free space.

@@ -193,6 +193,27 @@ TEST_F(PartitionStoreTest, AsyncWritesWaitOnlyIfTheBackgroundSyncFallsBehind) {
   EXPECT_EQ(store->progress().synced, store->progress().written);
 }
 
+TEST_F(PartitionStoreTest, GathersTheWritesThatAreAboutToReturn) {
+  using std::chrono::milliseconds;
+  policy.bytes = 1 << 20;
+  store->concurrent_work()->set_concurrent(true);
+  fill(1);
+  bool has_overlapped = false;
+  files.observe([&](const MemoryCall& call) {
+    if (call.operation == Operation::kSync && !std::exchange(has_overlapped, true)) expect_ok(append());
+  });
+  expect_ok(append());
+  EXPECT_EQ(store->write_out(now + milliseconds(4)).value(), Step::kWorked);
+  EXPECT_EQ(store->write_out(now + milliseconds(8)).value(), Step::kGathering);
+  EXPECT_EQ(store->next_write_out(), now + milliseconds(10));
+  expect_ok(append());
+  const auto syncs = files.calls(Operation::kSync);
+  EXPECT_EQ(store->write_out(now + milliseconds(9)).value(), Step::kWorked);
+  EXPECT_EQ(files.calls(Operation::kSync), syncs + 1);
+  EXPECT_FALSE(store->wants_write_out());
+  files.observe({});
+}
+
 TEST_F(PartitionStoreTest, RecoveryScansOnlyWhatFollowsTheCheckpoint) {
   fill(7);
   expect_ok(work(kRollCheckpointDelay));

@@ -30,7 +30,12 @@ bool PartitionWriter::wants_write_out() const { return !waits_for_space_ && (syn
 
 std::optional<protocol::Instant> PartitionWriter::next_write_out() const {
   const std::lock_guard lock(write_mutex_);
-  return waits_for_space_ ? retry_at_ : sync_at_;
+  return waits_for_space_ ? retry_at_ : group_commit_.next_step(LogPosition{synced_.load()});
+}
+
+void PartitionWriter::set_concurrent(bool enabled) {
+  const std::lock_guard lock(write_mutex_);
+  group_commit_.set_concurrent(enabled);
 }
 
 Result<void> PartitionWriter::fail_on_error(const Result<void>& result) {
@@ -40,8 +45,10 @@ Result<void> PartitionWriter::fail_on_error(const Result<void>& result) {
 
 Result<Step> PartitionWriter::write_out(protocol::Instant now) {
   const std::lock_guard lock(write_mutex_);
+  if (group_commit_.gathers(now, {parts_.queue.durable_batches(), parts_.queue.end()})) return Step::kGathering;
   const std::int64_t synced_before = synced_;
   TRY_DO(fail_on_error(write_queued()));
+  if (synced_ != synced_before) group_commit_.synced(batches_at_sync_);
   retry_at_ = now + std::chrono::milliseconds(kDiskFullRetryMs);
   TRY_DO(sync_if_due(now));
   return std::exchange(has_news_, false) || synced_ != synced_before ? Step::kWorked : Step::kIdle;
@@ -129,23 +136,12 @@ Result<void> PartitionWriter::write_partition(PartitionWrite& write) {
   return protocol::ok();
 }
 
-/// Enforces flush.interval.ms and flush.bytes. A background sync starts at half of the latter, so the writer has to
-/// wait only if the disk cannot keep up.
+/// write_queued() has already run the fsyncs that were awaited or requested.
 Result<void> PartitionWriter::sync_if_due(protocol::Instant now) {
-  const AsyncBounds& bounds = parts_.options.bounds;
-  const std::int64_t uncovered = written_ - std::max(synced_.load(), sync_started_);
-  if (uncovered == 0) {
-    sync_at_.reset();
-    return protocol::ok();
-  }
-  if (!sync_at_) sync_at_ = now + bounds.interval;
-  if (written_ - synced_ >= bounds.bytes) TRY_DO(sync(SyncReason::kPeriodic, written_ - bounds.bytes + 1));
-  if (now < *sync_at_ && (!concurrent_ || uncovered < bounds.bytes / 2)) return protocol::ok();
-  sync_at_.reset();
-  sync_started_ = written_;
-  if (!concurrent_) return sync(SyncReason::kPeriodic);
-  background_sync_wanted_ = true;
-  return protocol::ok();
+  const GroupCommit::Sync due =
+      group_commit_.sync_for(now, {LogPosition{written_.load()}, LogPosition{synced_.load()}});
+  if (due.in_background) background_sync_wanted_ = true;
+  return due.required ? sync(SyncReason::kPeriodic, due.required->value) : protocol::ok();
 }
 
 Result<void> PartitionWriter::background_sync() {
@@ -168,6 +164,7 @@ Result<void> PartitionWriter::sync(SyncReason reason, std::int64_t position_min)
     TRY_DO(fail_on_error(parts_.pool.run(segments.size(), write_back)));
   TRY_DO(fail_on_error(parts_.pool.run(segments.size(), [&](std::size_t i) { return segments[i]->sync_log(); })));
   if (failed_) return make_error_code(StorageErrc::failed);
+  batches_at_sync_ = parts_.queue.durable_batches();
   synced_ = position;
   return protocol::ok();
 }

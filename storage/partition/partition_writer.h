@@ -15,12 +15,13 @@
 #include "storage/partition/write_queue.h"
 #include "storage/threads/background_work.h"
 #include "storage/threads/concurrent_work.h"
+#include "storage/threads/group_commit.h"
 
 namespace braid::storage {
 
-/// Group commit for the partition layout: one gathering write per partition, then the fsyncs of all modified segments
-/// in parallel. On a full disk it releases the space reserve, and if that is not enough it waits and retries. Any other
-/// error is final. Thread-safe.
+/// Performs the group commit of the log per partition: one vectored write per partition, then the fsyncs of all
+/// modified segments in parallel. GroupCommit decides when. On a full disk it releases the space reserve, and if that
+/// is not enough it waits and retries. Any other error is final. Thread-safe.
 class PartitionWriter final : public ConcurrentWork {
  public:
   /// All of these must outlive the writer.
@@ -33,7 +34,7 @@ class PartitionWriter final : public ConcurrentWork {
     SpaceReserve& reserve;
     CatalogWriter& catalog;
   };
-  explicit PartitionWriter(const Parts& parts) : parts_(parts) {}
+  explicit PartitionWriter(const Parts& parts) : parts_(parts), group_commit_(parts.options.bounds, LogPosition{0}) {}
 
   /// Records in the catalog that the store is open. This finds an exceeded quota before any batch is accepted.
   Result<void> start();
@@ -52,7 +53,7 @@ class PartitionWriter final : public ConcurrentWork {
   /// Whether a segment was rolled since the last call.
   bool take_rolled() { return rolled_.exchange(false); }
 
-  void set_concurrent(bool enabled) override { concurrent_ = enabled; }
+  void set_concurrent(bool enabled) override;
   bool wants_background_sync() const override { return background_sync_wanted_; }
   Result<void> background_sync() override;
   std::unique_ptr<Chore> next_allocation(protocol::Instant /*now*/) override { return nullptr; }
@@ -71,20 +72,19 @@ class PartitionWriter final : public ConcurrentWork {
   const Parts parts_;
   std::atomic<std::int64_t> written_{0};
   std::atomic<std::int64_t> synced_{0};
+  std::atomic<std::int64_t> batches_at_sync_{0};  // WriteQueue::durable_batches() when the last fsync returned
   std::atomic<bool> failed_{false};
   std::atomic<bool> waits_for_space_{false};
   std::atomic<bool> sync_wanted_{false};
   std::atomic<bool> background_sync_wanted_{false};
   std::atomic<bool> rolled_{false};
-  bool concurrent_ = false;
 
   // The mutexes are taken in this order.
   mutable std::mutex write_mutex_;  // contended only when the lane truncates a partition
   std::list<WriteGroup> groups_;
   RunState run_state_ = RunState::kClosed;
   bool has_news_ = false;  // for the lane, which write_out() reports as Step::kWorked
-  std::optional<protocol::Instant> sync_at_;
-  std::int64_t sync_started_ = 0;  // the written position when the last periodic sync was due
+  GroupCommit group_commit_;
   protocol::Instant retry_at_{};
 
   std::mutex sync_mutex_;  // held during a round of fsyncs

@@ -100,7 +100,7 @@ void StoreThreads::write() {
       tell_lane();
       continue;
     }
-    if (last) return;
+    if (last && *step == Step::kIdle) return;
     writer_bell_.sleep(store_.background().next_write_out());
   }
 }

@@ -30,8 +30,8 @@ namespace braid::storage {
 ///     turn()  ◄─────────────────────────────────────────────── tell_lane
 ///       finish()
 ///
-/// While a group is on its way the next gathers: nobody waits on purpose, no timer is on the way to an acknowledgement,
-/// and a wake-up is paid for only by who finds the other asleep (docs/internals/decisions/storage.md).
+/// GroupCommit decides when the next group starts. A wake-up costs a system call only if the other thread is asleep
+/// (docs/internals/decisions/storage.md).
 ///
 /// A store that has ConcurrentWork gets two more threads, for block allocation and for background fsyncs.
 ///

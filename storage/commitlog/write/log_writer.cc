@@ -28,51 +28,54 @@ LogWriter::LogWriter(FileSystem& files, Tail& tail, LogProgress& progress, Optio
       options_(std::move(options)),
       last_block_(std::move(last_block)),
       written_(progress.written()),
+      group_commit_(options_.bounds, written_),
       bypass_(bypass) {}
 
 Result<Step> LogWriter::step(Instant now) {
   if (progress_.failed()) return make_error_code(StorageErrc::failed);
-  if (std::optional<TimedCommit> commit = std::exchange(last_commit_, std::nullopt)) {
-    commit->duration = now - last_step_at_;
-    progress_.offer_commit(*commit);
+  if (std::optional<TimedCommit> timed = std::exchange(last_commit_, std::nullopt)) {
+    timed->duration = now - last_step_at_;
+    progress_.offer_commit(*timed);
   }
+  if (group_commit_.gathers(now, {progress_.durable_batches(), progress_.published()})) return Step::kGathering;
   last_step_at_ = now;
-  Result<Step> worked = work(now);
+  Result<Step> worked = commit(now);
   if (worked.has_error()) progress_.fail();
   return worked;
 }
 
-Result<Step> LogWriter::work(Instant now) {
+Result<Step> LogWriter::commit(Instant now) {
   const LogPosition published = progress_.published();
   check(published >= written_, "the published end only grows");
   const LogPosition before = written_;
   const bool was_waiting = progress_.waits_for_space();
   // Otherwise the fsync of the unsynced entries covers the change.
   if (progress_.take_metadata_change() && published == progress_.synced()) TRY_DO(sync_metadata());
-  if (published > written_) TRY_DO(write_or_wait(published, now));
-  const bool is_due = should_sync(now);
-  if (must_sync() || (is_due && !syncs_in_background_)) {
+  if (published > written_) TRY_DO(write_or_wait(published));
+  const GroupCommit::Sync due = group_commit_.sync_for(now, log_state());
+  if (due.required) {
     const std::lock_guard lock(sync_mutex_);
     if (written_ > before && progress_.sync_awaited() > before)
       last_commit_ = TimedCommit{.begin = progress_.synced(), .end = written_};
     // The background fsync that held the mutex may have covered enough.
-    if (must_sync() || !syncs_in_background_) TRY_DO(sync_locked());
+    if (progress_.synced() < *due.required) TRY_DO(sync_locked());
+    group_commit_.synced(batches_at_sync_);
     return Step::kWorked;
   }
-  if (is_due) delegated_.store(written_.value);
+  if (due.in_background) delegated_.store(written_.value);
   return written_ > before || progress_.waits_for_space() != was_waiting ? Step::kWorked : Step::kIdle;
 }
 
 /// Copy-on-write file systems need new space even to overwrite prepared blocks.
-Result<void> LogWriter::write_or_wait(LogPosition published, Instant now) {
-  Result<void> wrote = write_group(published, now);
+Result<void> LogWriter::write_or_wait(LogPosition published) {
+  Result<void> wrote = write_group(published);
   if (is_disk_full(wrote) && options_.free_space) {
     TRY_DO(options_.free_space());
-    wrote = write_group(published, now);
+    wrote = write_group(published);
   }
   if (is_disk_full(wrote) && file_ != nullptr && !progress_.waits_for_space()) {
     wrote = release_prepared_blocks();
-    if (wrote.has_value()) wrote = write_group(published, now);
+    if (wrote.has_value()) wrote = write_group(published);
   }
   progress_.set_waits_for_space(is_disk_full(wrote));
   return is_disk_full(wrote) ? protocol::ok() : wrote;
@@ -84,7 +87,7 @@ Result<void> LogWriter::release_prepared_blocks() {
   return file_->truncate(static_cast<std::uint64_t>(round_up(used_bytes, kBlockBytes)));
 }
 
-Result<void> LogWriter::write_group(LogPosition published, Instant now) {
+Result<void> LogWriter::write_group(LogPosition published) {
   tail_.finish_copies();
   const LogPosition begin = options_.geometry.entry_after(written_);
   TRY_DO(open_file(options_.geometry.file_of(begin)));
@@ -104,7 +107,6 @@ Result<void> LogWriter::write_group(LogPosition published, Instant now) {
   }
   TRY_DO(write_gathered(begin));
 
-  if (written_ == sync_covered()) unsynced_since_ = now;
   const bool file_ends = options_.geometry.file_of(published) != file_begin_;
   written_ = file_ends ? options_.geometry.next_file(begin) : gathered_.end;
   progress_.wrote(written_);
@@ -153,31 +155,17 @@ void LogWriter::stamp(LogPosition entry) {
   tail_.overwrite(entry, encode(read.header, options_.seed));
 }
 
-LogPosition LogWriter::sync_covered() const { return std::max(progress_.synced(), LogPosition{delegated_.load()}); }
-
-/// Whether the next write has to wait for an fsync.
-bool LogWriter::must_sync() const {
-  const LogPosition synced = progress_.synced();
-  if (written_ == synced) return false;
+GroupCommit::Log LogWriter::log_state() const {
+  // A file is synced before the next one is written.
   const bool file_ended = options_.geometry.place_in_file(written_) == 0;
-  return progress_.sync_awaited() > synced || file_ended || written_.value - synced.value >= options_.bounds.bytes;
+  return {.written = written_,
+          .synced = progress_.synced(),
+          .awaited = file_ended ? written_ : progress_.sync_awaited(),
+          .requested = progress_.sync_wanted()};
 }
 
-bool LogWriter::should_sync(Instant now) const {
-  const LogPosition covered = sync_covered();
-  if (written_ == covered) return false;
-  // Starting halfway lets the fsync finish before flush.bytes stops the writer.
-  const bool is_halfway = syncs_in_background_ && written_.value - covered.value >= options_.bounds.bytes / 2;
-  return progress_.sync_wanted() > covered || is_halfway || now - unsynced_since_ >= options_.bounds.interval;
-}
-
-std::optional<Instant> LogWriter::next_sync() const {
-  if (written_ == sync_covered()) return std::nullopt;
-  return unsynced_since_ + options_.bounds.interval;
-}
-
-void LogWriter::set_background_sync(bool enabled) {
-  syncs_in_background_ = enabled;
+void LogWriter::set_concurrent(bool enabled) {
+  group_commit_.set_concurrent(enabled);
   delegated_.store(0);
 }
 
@@ -204,6 +192,7 @@ Result<void> LogWriter::sync_locked() {
   if (written == progress_.synced()) return protocol::ok();
   const Result<void> synced = file_->sync();
   if (synced.has_value()) {
+    batches_at_sync_ = progress_.durable_batches();
     progress_.synced(written);
   } else {
     progress_.fail();

@@ -18,13 +18,14 @@
 #include "storage/env/file_system.h"
 #include "storage/flush_policy.h"
 #include "storage/threads/background_work.h"
+#include "storage/threads/group_commit.h"
 
 namespace braid::storage {
 
-/// Takes the log from the tail to the disk: all that has gathered as one write into blocks that exist, then one sync if
-/// it is due. While that is on its way the next group gathers; nobody waits on purpose. A group that is about to be
-/// fsynced uses direct I/O. Others go to the page cache, so their acknowledgements do not wait for the device,
-/// unless the PageCacheBypass finds that slower.
+/// Performs the group commit of the shared log: one write of all pending entries from the tail into preallocated
+/// blocks, and then one fsync if it is due. GroupCommit decides when. A group that is about to be fsynced uses direct
+/// I/O. Others go to the page cache, so their acknowledgements do not wait for the device, unless the PageCacheBypass
+/// finds that slower.
 ///
 /// Used by the writer thread, except where noted. A write that finds the disk full is repeated from the tail until it
 /// succeeds; any other error, and any failed fsync, is final.
@@ -44,11 +45,12 @@ class LogWriter {
   /// One group, one sync at most. kIdle: there was nothing to do. After kWorked the caller steps again at once, so
   /// the time between the two calls is reported as the duration of a commit.
   Result<Step> step(protocol::Instant now);
-  /// When a sync is due by time though nothing else happens.
-  std::optional<protocol::Instant> next_sync() const;
+  /// When the next step is due even if nothing is appended.
+  std::optional<protocol::Instant> next_step() const { return group_commit_.next_step(progress_.synced()); }
 
-  /// While enabled, step() leaves the fsyncs that no producer waits for to another thread, which calls sync().
-  void set_background_sync(bool enabled);
+  /// While enabled, step() may gather, and leaves the fsyncs that no producer waits for to another thread, which calls
+  /// sync().
+  void set_concurrent(bool enabled);
   /// Any thread.
   bool wants_background_sync() const { return delegated_.load() > progress_.synced().value; }
   /// Any thread. Makes everything written so far durable.
@@ -60,22 +62,19 @@ class LogWriter {
   LogWriter(FileSystem& files, Tail& tail, LogProgress& progress, Options options,
             const PageCacheBypass::Options& bypass, AlignedBuffer last_block);
 
-  Result<Step> work(protocol::Instant now);
-  Result<void> write_or_wait(LogPosition published, protocol::Instant now);
+  Result<Step> commit(protocol::Instant now);
+  Result<void> write_or_wait(LogPosition published);
   Result<void> release_prepared_blocks();
-  Result<void> write_group(LogPosition published, protocol::Instant now);
+  Result<void> write_group(LogPosition published);
   Result<void> write_gathered(LogPosition begin);
   bool prefers_page_cache(LogPosition begin) const;
   Result<void> open_file(LogPosition file);
   /// The first entry of a group says how far the log is synced, so that this is never older than one group.
   void stamp(LogPosition entry);
-  /// The position up to which an fsync is complete or delegated.
-  LogPosition sync_covered() const;
-  bool must_sync() const;
+  GroupCommit::Log log_state() const;
   /// Called with sync_mutex_ held.
   Result<void> sync_locked();
   Result<void> sync_metadata();
-  bool should_sync(protocol::Instant now) const;
 
   FileSystem& files_;
   Tail& tail_;
@@ -92,9 +91,9 @@ class LogWriter {
   LogPosition buffered_end_;             // of the last buffered write
   LogPosition file_begin_{-1};
   LogPosition written_;
-  bool syncs_in_background_ = false;
+  GroupCommit group_commit_;
+  std::int64_t batches_at_sync_ = 0;  // durable_batches() when the last fsync returned; under sync_mutex_
   std::atomic<std::int64_t> delegated_{0};
-  protocol::Instant unsynced_since_{};
   PageCacheBypass bypass_;
   std::optional<TimedCommit> last_commit_;  // of the previous step, still without its duration
   protocol::Instant last_step_at_{};

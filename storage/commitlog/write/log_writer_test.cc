@@ -161,7 +161,7 @@ TEST_F(Writing, SyncsByTimeOrBytesWhenNobodyAsks) {
   append(1000, false);
   EXPECT_EQ(step(0), Step::kWorked);
   EXPECT_EQ(step(499), Step::kIdle);
-  EXPECT_EQ(*writer_->next_sync(), Instant(milliseconds(500)));
+  EXPECT_EQ(*writer_->next_step(), Instant(milliseconds(500)));
   EXPECT_EQ(step(500), Step::kWorked);
   EXPECT_EQ(progress_.synced(), progress_.written());
   append(30'000, false);
@@ -170,7 +170,7 @@ TEST_F(Writing, SyncsByTimeOrBytesWhenNobodyAsks) {
 }
 
 TEST_F(Writing, DelegatesAnFsyncHalfwayAndWaitsForOneAtTheByteLimit) {
-  writer_->set_background_sync(true);
+  writer_->set_concurrent(true);
   append(16'000, false);
   step();
   EXPECT_TRUE(writer_->wants_background_sync());
@@ -181,7 +181,7 @@ TEST_F(Writing, DelegatesAnFsyncHalfwayAndWaitsForOneAtTheByteLimit) {
 }
 
 TEST_F(Writing, DoesNotCountAWriteDuringAnFsyncAsSynced) {
-  writer_->set_background_sync(true);
+  writer_->set_concurrent(true);
   append(1000, false);
   step();
   const LogPosition before = progress_.written();
@@ -217,6 +217,30 @@ TEST_F(Writing, ReportsTheDurationOfACommitThatAProducerWaitedFor) {
   step(20);
   step(23);
   EXPECT_FALSE(progress_.take_commit().has_value());
+}
+
+TEST_F(Writing, GathersTheWritesThatAreAboutToReturnAndDoesNotCountThatAsCommitTime) {
+  writer_->set_concurrent(true);
+  append(1000);
+  step(0);
+  append(1000);
+  files_.observe([&](const MemoryCall& call) {
+    if (call.operation == Operation::kSync && count_ == 2) append(1000);
+  });
+  step(4);
+  static_cast<void>(progress_.take_commit());
+  EXPECT_EQ(step(8), Step::kGathering);
+  EXPECT_EQ(progress_.take_commit().value().duration, milliseconds(4));
+  EXPECT_EQ(writer_->next_step(), Instant(milliseconds(10)));
+  EXPECT_LT(progress_.written(), tail_.end());
+
+  append(1000);
+  const auto syncs = files_.calls(Operation::kSync);
+  EXPECT_EQ(step(9), Step::kWorked);
+  EXPECT_EQ(progress_.synced(), tail_.end());
+  EXPECT_EQ(files_.calls(Operation::kSync), syncs + 1);
+  step(13);
+  EXPECT_EQ(progress_.take_commit().value().duration, milliseconds(4));
 }
 
 TEST_F(Writing, SyncsAMetadataChangeOnlyIfNoOtherFsyncIsComing) {

@@ -28,6 +28,7 @@ Command = Sequence[object]
 
 COPIES = "copies"
 MEASURED = "measured"
+CLOSED_LOOP = "--acks all --partitions 8 --connections 8 --in-flight 1 --batch-bytes 1024 --batches-per-request 1"
 SLOW_WARM_UP_FACTOR = 5  # a JVM must compile its code, and a backlog of librdkafka must fill the socket's buffers
 # Braid starts to relocate small batches after 32 MiB of writes, and only in partitions that have 48 KiB.
 PRELOAD_RECORDS_MIN, PRELOAD_RECORDS_PER_PARTITION = 32 * 1024, 44
@@ -125,6 +126,13 @@ class Site:
 
     def write_one_at_a_time(self) -> Figures:
         return percentile_figures("", self._produce(librdkafka("single"), self.options.warm_up, self.options.seconds / 2).percentiles)
+
+    def write_in_closed_loop(self) -> Figures:
+        """The topic has the broker's default durability, and `braid bench` reads it back."""
+        replicas = len(self.target.brokers)
+        arguments = f"{CLOSED_LOOP} --replication-factor {replicas} --topic-config min.insync.replicas={min(2, replicas)}"
+        produced = driver.bench(self.target, arguments, self.options.seconds, warm_up=self.options.warm_up)["produced"]
+        return percentile_figures("", {rank: produced["latency_ms"][rank] for rank in ("p50", "p99")})
 
     def write_in_reused_file(self) -> Figures:
         """A single Braid broker first gets bulk writes to topics that are deleted at once, until half of a reused file lies ahead."""

@@ -9,6 +9,7 @@
   sync-commit   a librdkafka consumer follows the franz-go producers, and commits after every poll
   async-commit  the same with asynchronous commits
   copier        the same, but it copies the records of each poll in a transaction
+  eight         eight connections of `braid bench`, each of which waits for its acknowledgement before it writes the next record
   neighbour     franz-go, while another program keeps writing a temporary file of 100 MiB on the same file system
   reused        franz-go in a reused log file, only on one broker; the other cases run in a new one
   partitions    franz-go with --many-partitions
@@ -68,6 +69,7 @@ CASES = {
     "sync-commit": Case("consumer, synchronous commits", lambda site: site.process("sync")),
     "async-commit": Case("consumer, asynchronous commits", lambda site: site.process("async")),
     "copier": Case("copier", lambda site: site.process("copy")),
+    "eight": Case("eight producers that wait", Site.write_in_closed_loop, is_alone=True),
     "neighbour": Case("franz-go beside a temporary file", Site.write_beside_temporary_file, is_alone=True),
     "reused": Case("franz-go in a reused log file", Site.write_in_reused_file, is_alone=True),
     "partitions": Case("franz-go, {many_partitions:,} partitions", lambda site: site.write(franz_go(), 2, LONG_CASE_FACTOR), is_alone=True),

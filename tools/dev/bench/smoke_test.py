@@ -70,7 +70,7 @@ class Smoke(unittest.TestCase):
         self.require_site_clients()
         output = self.output_of(f"site --no-kafka --brokers 1 --baseline {PROGRAM}")
         writers = ("one record of 16 KiB at a time", "franz-go", "librdkafka", "librdkafka, idempotent", "Java", "franz-go beside a temporary file",
-                   "franz-go in a reused log file", "franz-go, 24 partitions")
+                   "franz-go in a reused log file", "franz-go, 24 partitions", "eight producers that wait")
         timed = [*(f"{writer}:" for writer in writers), *(f"copier: {name}" for name in ("transaction", "sending its offsets", "its commit")),
                  *(f"consumer, {kind} commits: {name}" for kind in ("synchronous", "asynchronous") for name in ("commit", "end to end"))]
         rows = [*(f"{row} {name}, ms" for row in timed for name in ("p50", "p99")), "one record of 16 KiB at a time: p50, disk latencies",
