@@ -170,7 +170,9 @@ Result<ReadPlan> CommitLogStore::plan_read(PartitionId partition, const ReadRequ
   if (from == nullptr) return make_error_code(StorageErrc::unknown_partition);
   if (request.from < from->start.decided() || request.from > from->queue.end())
     return make_error_code(StorageErrc::offset_out_of_range);
-  auto planned = plan_of(*from, request, shard_.progress.written());
+  ReadRequest looked_up = request;
+  looked_up.bytes_max = shard_.reader->lookup_bytes(request);
+  auto planned = plan_of(*from, looked_up, shard_.progress.written());
   const bool from_memory = request.from >= planned->files_end &&
                            (planned->extents.empty() || shard_.tail.holds(planned->extents.front().begin));
   return ReadPlan{partition, request, from->identity->generation.load(), from_memory, std::move(planned)};

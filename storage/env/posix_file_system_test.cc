@@ -123,6 +123,21 @@ TEST(PosixFileSystem, ReadsAheadIntoThePageCache) {
   EXPECT_TRUE(seen.comes_into_memory(31 * kMiB, kMiB));
 }
 
+TEST(PosixFileSystem, ReadsScatteredRangesAheadAndNothingBetweenThem) {
+  constexpr std::uint64_t kRangeBytes = 16 << 10;
+  constexpr std::uint64_t kDistance = kMiB / 8;
+  const TemporaryDirectory directory;
+  const auto files = *open_posix_file_system(directory.path());
+  const CachedFile seen(*files, directory.path(), "f", 16 * kMiB);
+  if (!seen.is_absent()) GTEST_SKIP() << "not run: these files never leave memory";
+  const auto file = *files->open("f", {});
+  for (std::uint64_t at = 0; at < 16 * kMiB; at += kDistance) file->read_ahead(at, kRangeBytes);
+  for (std::uint64_t at = 0; at < 16 * kMiB; at += kDistance) {
+    ASSERT_TRUE(seen.comes_into_memory(at, kRangeBytes)) << at;
+    ASSERT_EQ(seen.pages_in_memory(at + kDistance / 2, kDistance / 2), 0U) << at;
+  }
+}
+
 TEST(PosixFileSystem, PagesThatTheCacheCheckItselfLoadsDoNotCountAsCached) {
   const TemporaryDirectory directory;
   const auto files = *open_posix_file_system(directory.path());

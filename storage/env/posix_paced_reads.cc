@@ -47,13 +47,6 @@ std::int64_t total_cost(std::span<const FileRange> operations) {
   return bytes;
 }
 
-/// The kernel may cut a hint short, so the rest is named again. That is free if the first hint covered it.
-void start_reading(int descriptor, const FileRange& operation) {
-  for (std::uint64_t done = 0; done < operation.bytes; done += kPrefetchBytesMax)
-    static_cast<void>(::posix_fadvise(descriptor, static_cast<off_t>(operation.at + done),
-                                      static_cast<off_t>(operation.bytes - done), POSIX_FADV_WILLNEED));
-}
-
 /// Returns false after an error or at the end of the file.
 bool await_reading(int descriptor, const FileRange& operation) {
   ReadProgress::step();
@@ -104,6 +97,13 @@ std::vector<FileRange> widen_to_shared_regions(const File& file, std::span<const
     }
   }
   return widened;
+}
+
+// The kernel may cut a hint short, so the rest is named again. That is free if the first hint covered it.
+void start_reading(int descriptor, const FileRange& operation) {
+  for (std::uint64_t done = 0; done < operation.bytes; done += kPrefetchBytesMax)
+    static_cast<void>(::posix_fadvise(descriptor, static_cast<off_t>(operation.at + done),
+                                      static_cast<off_t>(operation.bytes - done), POSIX_FADV_WILLNEED));
 }
 
 // If a hint is refused, the reads are only slower.

@@ -18,6 +18,9 @@ std::vector<FileRange> plan_read_operations(std::span<const FileRange> ranges);
 std::vector<FileRange> widen_to_shared_regions(const File& file, std::span<const FileRange> missing,
                                                std::int64_t operation_bytes);
 
+/// Starts to read exactly this range, without a permit and without waiting.
+void start_reading(int descriptor, const FileRange& operation);
+
 /// Starts to read these ranges, most of which are not in the page cache, without permits and without waiting.
 void hint_unpaced(const File& file, std::span<const FileRange> ranges);
 

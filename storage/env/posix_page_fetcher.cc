@@ -6,17 +6,20 @@
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <array>
 #include <system_error>
 #include <utility>
 
 #include "storage/env/descriptor.h"
 #include "storage/env/io_scheduler.h"
+#include "storage/env/mapping_limits.h"
 #include "storage/env/posix_paced_reads.h"
 #include "storage/limits.h"
 
 namespace braid::storage {
 namespace {
+
+/// A piece has at most this many scattered ranges, which a cloud volume reads in about 20 ms.
+constexpr std::uint64_t kFetchPieceRangesMax = 64;
 
 /// Sent nowhere, pages are read and not copied: a tenth of the processor's time. Refused, interrupted or at the file's
 /// end, nothing changes that anybody may rely on.
@@ -51,12 +54,13 @@ void PosixPageFetcher::fetch(int descriptor, const IoScheduler* scheduler, std::
   {
     const std::lock_guard lock(mutex_);
     if (!has_thread()) return;
+    const bool is_scattered = bytes <= kPrefetchBytesMax;
     if (!parts_.empty() && parts_.back().descriptor == descriptor && parts_.back().end == at &&
-        parts_.back().paced == paced) {
+        parts_.back().paced == paced && parts_.back().is_scattered == is_scattered) {
       parts_.back().end += bytes;
     } else {
       if (parts_.size() == kFetchPartsMax) parts_.pop_front();
-      parts_.push_back({descriptor, scheduler, at, at + bytes, paced});
+      parts_.push_back({descriptor, scheduler, at, at + bytes, paced, is_scattered});
     }
   }
   changed_.notify_all();
@@ -78,6 +82,23 @@ bool PosixPageFetcher::has_thread() {
   return true;
 }
 
+std::vector<FileRange> PosixPageFetcher::take_ranges() {
+  const Part first = parts_.front();
+  std::vector<FileRange> ranges;
+  for (std::uint64_t left = kFetchPieceBytes; left > 0 && !parts_.empty();) {
+    Part& part = parts_.front();
+    const bool joins =
+        ranges.empty() || (first.is_scattered && part.is_scattered && part.descriptor == first.descriptor &&
+                           part.paced == first.paced && part.begin >= ranges.back().at + ranges.back().bytes);
+    if (!joins) break;
+    const FileRange range = ranges.emplace_back(FileRange{part.begin, std::min(part.end - part.begin, left)});
+    left -= std::min(left, std::max(range.bytes, kFetchPieceBytes / kFetchPieceRangesMax));
+    part.begin += range.bytes;
+    if (part.begin == part.end) parts_.pop_front();
+  }
+  return ranges;
+}
+
 void PosixPageFetcher::run() {
   static_cast<void>(::pthread_setname_np(::pthread_self(), "braid-fetch"));  // without its name it works as well
   const Descriptor nowhere = open_null_device();
@@ -86,21 +107,20 @@ void PosixPageFetcher::run() {
   while (true) {
     changed_.wait(lock, [this] { return stopping_ || !parts_.empty(); });
     if (stopping_) return;
-    Part& part = parts_.front();
+    const Part part = parts_.front();
     if (part.paced == nullptr && IoPermit::is_needed(part.scheduler)) {  // the reader now loads its own pages
       parts_.pop_front();
       continue;
     }
-    Part piece = part;
-    piece.end = std::min(part.end, part.begin + kFetchPieceBytes);
-    part.begin = piece.end;
-    if (part.begin == part.end) parts_.pop_front();
-    reading_ = piece.descriptor;
+    const std::vector<FileRange> ranges = take_ranges();
+    reading_ = part.descriptor;
     lock.unlock();
-    if (piece.paced != nullptr) {
-      load_paced(*piece.paced, std::array{FileRange{piece.begin, piece.end - piece.begin}});
+    if (part.paced != nullptr) {
+      load_paced(*part.paced, ranges);
+    } else if (part.is_scattered) {
+      for (const FileRange& range : ranges) start_reading(part.descriptor, range);
     } else {
-      read_pages(piece.descriptor, piece.begin, piece.end, nowhere.number());
+      read_pages(part.descriptor, ranges.front().at, ranges.front().at + ranges.front().bytes, nowhere.number());
     }
     lock.lock();
     reading_ = -1;

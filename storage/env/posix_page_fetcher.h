@@ -5,8 +5,10 @@
 #include <deque>
 #include <mutex>
 #include <thread>
+#include <vector>
 
 #include "storage/env/descriptor.h"
+#include "storage/env/file_system.h"
 #include "storage/env/io_class.h"
 
 namespace braid::storage {
@@ -14,11 +16,10 @@ namespace braid::storage {
 /// /dev/null, for writing. Its number is negative if there is no such device.
 Descriptor open_null_device();
 
-class File;
-
 /// Reads parts of files into the page cache on a thread of its own, as one stream: in the order in which they were
 /// asked for, as far ahead as the kernel does on this disk, and without copying a byte. Any thread; nobody waits for
-/// the disk but who closes a file.
+/// the disk but who closes a file. Parts of at most kPrefetchBytesMax are scattered: many of them are in flight at
+/// once, and the kernel reads nothing beyond them.
 class PosixPageFetcher {
  public:
   PosixPageFetcher() = default;
@@ -41,7 +42,10 @@ class PosixPageFetcher {
     std::uint64_t begin = 0;
     std::uint64_t end = 0;
     const File* paced = nullptr;
+    bool is_scattered = false;
   };
+  /// Under the mutex. Removes what is read next from the queue: one piece, or several scattered parts of one file.
+  std::vector<FileRange> take_ranges();
   /// Under the mutex. False: the machine gives no thread.
   bool has_thread();
   void run();

@@ -38,34 +38,28 @@ std::span<const WantedEntry> mergeable_prefix(std::span<const WantedEntry> entri
   return entries.first(count);
 }
 
-bool are_sparse(std::span<const WantedEntry> entries) {
-  std::int64_t bytes = 0;
-  for (const WantedEntry& entry : entries) bytes += entry.extent.size_bytes;
-  return spanned_bytes(entries) >= 2 * bytes;
-}
-
 }  // namespace
 
-void EntryLoader::load(std::span<WantedEntry> entries) {
+void EntryLoader::load(std::span<WantedEntry> entries, const SweepPlan& sweep) {
   LogPosition tail_begin = tail_.begin();
   Entries rest = entries;
   if (std::ranges::any_of(entries, [&](const WantedEntry& entry) { return entry.extent.begin < tail_begin; }))
     std::ranges::sort(entries, {}, position_of);
   while (!rest.empty() && position_of(rest.front()) < tail_begin) {
     const Entries in_file = entries_below(rest, std::min(tail_begin, geometry_.next_file(position_of(rest.front()))));
-    load_from_one_file(in_file);
+    load_from_one_file(in_file, sweep.is_sequential(position_of(in_file.front())));
     rest = rest.subspan(in_file.size());
     tail_begin = tail_.begin();  // what has left the tail meanwhile must not be read one entry at a time
   }
   for (const WantedEntry& entry : rest) load_alone(entry);
 }
 
-void EntryLoader::load_from_one_file(Entries entries) {
+void EntryLoader::load_from_one_file(Entries entries, bool is_sequential) {
   std::optional<UnpacedIo> unpaced;
   if (File* const file = file_at(position_of(entries.front()))) {
     const bool is_paced = file->is_paced();
-    // The kernel's read-ahead serves dense reads, unless they are paced. Sparse ones would each wait for the disk.
-    if (is_paced || are_sparse(entries)) prefetch(*file, entries);
+    // Without the kernel's read-ahead, each entry would wait for the disk by itself.
+    if (is_paced || (!is_sequential && entries.size() > 1)) prefetch(*file, entries);
     if (is_paced) unpaced.emplace(UnpacedReason("a paced prefetch has just loaded these entries"));
   }
   while (!entries.empty()) {

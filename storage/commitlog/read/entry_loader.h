@@ -8,6 +8,7 @@
 #include "protocol/base/recycled_memory.h"
 #include "storage/commitlog/format/log_geometry.h"
 #include "storage/commitlog/read/batch_collector.h"
+#include "storage/commitlog/read/sweep_plan.h"
 #include "storage/commitlog/write/tail.h"
 #include "storage/env/open_files.h"
 
@@ -29,7 +30,7 @@ class EntryLoader {
   /// Makes every entry that has left the tail fail, with stale_read as the shortage().
   void avoid_disk() { avoids_disk_ = true; }
   /// Hands every entry to its collector, reordering `entries`. One collector's entries must have rising positions.
-  void load(std::span<WantedEntry> entries);
+  void load(std::span<WantedEntry> entries, const SweepPlan& sweep);
 
   /// The bytes read from files, and those of them that belong to wanted entries.
   std::uint64_t read_bytes() const { return read_bytes_; }
@@ -40,7 +41,7 @@ class EntryLoader {
  private:
   using Entries = std::span<const WantedEntry>;
 
-  void load_from_one_file(Entries entries);
+  void load_from_one_file(Entries entries, bool is_sequential);
   void prefetch(File& file, Entries entries) const;
   bool load_merged(Entries entries);
   void load_alone(const WantedEntry& entry);

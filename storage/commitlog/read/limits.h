@@ -31,12 +31,23 @@ inline constexpr std::size_t kPrefetchedEntryBytesMax = 2048;
 inline constexpr std::size_t kReservedEntriesMax = 16 * 1024;
 
 /// Fewer partitions gain little from being read at the same place in the log.
-inline constexpr std::size_t kAlignedSlicesMin = 8;
+inline constexpr std::size_t kPartitionsEndingTogetherMin = 8;
 
 /// After a dense window of the log, as much again is read ahead, up to this.
 inline constexpr std::int64_t kWindowReadAheadBytesMax = std::int64_t{32} << 20;
 
-/// A mapping reads ahead only this far below the tail, so that it never loads blocks that are about to be written.
+/// A sparse reader has at most this many disk reads started ahead of it. They keep a local disk busy, and delay its own
+/// reads on a cloud volume by about 40 ms.
+inline constexpr std::size_t kSparseReadsAheadMax = 128;
+
+/// Its extents are looked up at most this far beyond its byte limit.
+inline constexpr std::size_t kSparseLookAheadBytesMax = std::size_t{4} << 20;
+
+/// After a sparse read has missed the page cache, this many reads look ahead. Successful read-ahead prevents misses, so
+/// it cannot stop at the first hit.
+inline constexpr int kLookAheadsAfterMiss = 64;
+
+/// The kernel reads ahead only this far below the tail, so that it never loads blocks that are about to be written.
 inline constexpr std::int64_t kReadAheadMarginBytes = std::int64_t{32} << 20;
 
 }  // namespace braid::storage

@@ -3,16 +3,12 @@
 #include <algorithm>
 #include <array>
 #include <functional>
-#include <iterator>
 #include <limits>
-#include <ranges>
 #include <utility>
 
 #include "protocol/records/record_batch.h"
 #include "storage/commitlog/format/commit_log_format.h"
-#include "storage/commitlog/read/limits.h"
 #include "storage/commitlog/read/mapped_loader.h"
-#include "storage/env/io_admission.h"
 #include "storage/env/resource_shortage.h"
 #include "storage/errors.h"
 #include "storage/limits.h"
@@ -61,31 +57,28 @@ Result<ReadBatches> LogReader::read(const ReadPlan& plan) {
 
 ReadResults LogReader::read_many(std::span<const ReadPlan> plans, ReadBudget budget) {
   protocol::RecycledVector<Selection> selections;
-  protocol::RecycledVector<BatchCollector> collectors;
-  protocol::RecycledVector<WantedEntry> entries;
-  selections.reserve(plans.size());
-  collectors.reserve(plans.size());  // the entries point to them
-  ReadBudget estimated = budget;     // exact sizes are known only after loading
-  for (const ReadPlan& plan : plans) selections.push_back(select(plan, estimated));
-  if (budget.sweep_bytes > 0) keep_front(selections, budget.sweep_bytes);
+  const SweepPlan sweep = select(plans, budget, selections);
 
   MappedLoader mapped({options_.geometry, options_.seed, tail_.begin()}, log_files_, plans.size());
   if (!std::ranges::all_of(plans, &ReadPlan::from_memory)) {
-    if (budget.ends_together) align(selections);
-    if (!fetch_next_window(plans, selections)) fetch_ahead(selections);
     for (std::size_t i = 0; i < plans.size(); ++i)
-      mapped.add(i, plans[i], *planned_of(plans[i]).identity, selections[i].from, selections[i].extents);
-    mapped.load();
+      mapped.add(i, plans[i], *planned_of(plans[i]).identity, selections[i].from, selections[i].loaded());
+    read_ahead_.start(sweep, !mapped.empty(), tail_.begin());
+    mapped.load(sweep);
+    if (mapped.has_missed()) read_ahead_.note_miss(sweep);
   }
 
+  protocol::RecycledVector<BatchCollector> collectors;
+  protocol::RecycledVector<WantedEntry> entries;
+  collectors.reserve(plans.size());  // the entries point to them
   for (std::size_t i = 0; i < plans.size(); ++i) {
-    const std::span<const Extent> copied = mapped.has(i) ? std::span<const Extent>() : selections[i].extents;
+    const std::span<const Extent> copied = mapped.has(i) ? std::span<const Extent>() : selections[i].loaded();
     collectors.emplace_back(*planned_of(plans[i]).identity, selections[i].from, copied, options_.seed);
     for (const Extent& extent : copied) entries.push_back({extent, &collectors.back()});
   }
   EntryLoader loader(options_.geometry, options_.opened_at, tail_, log_files_);
   if (std::ranges::any_of(plans, &ReadPlan::avoids_disk)) loader.avoid_disk();
-  loader.load(entries);
+  loader.load(entries, sweep);
   read_bytes_.fetch_add(loader.read_bytes() + mapped.loaded_bytes(), std::memory_order_relaxed);
   asked_bytes_.fetch_add(loader.wanted_bytes() + mapped.loaded_bytes(), std::memory_order_relaxed);
 
@@ -105,8 +98,7 @@ ReadResults LogReader::read_many(std::span<const ReadPlan> plans, ReadBudget bud
 }
 
 std::optional<FilePosition> LogReader::locate(const ReadPlan& plan) {
-  ReadBudget budget{.bytes_left = 1};
-  const Selection selection = select(plan, budget);
+  const Selection selection = look_up(plan);
   if (selection.extents.empty()) return std::nullopt;
   const LogPosition entry = selection.extents.front().begin;
   return FilePosition{log_file_path(options_.geometry.file_of(entry)), options_.geometry.place_in_file(entry)};
@@ -144,36 +136,44 @@ Result<Offset> LogReader::batch_base(const ShardPartition& partition, Offset wit
   return make_error_code(StorageErrc::corrupt);
 }
 
-LogReader::Selection LogReader::select(const ReadPlan& plan, ReadBudget& budget) {
-  if (budget.exhausted()) return {.limited = true};
+// The budget is charged with estimates, because exact sizes are known only after loading.
+SweepPlan LogReader::select(std::span<const ReadPlan> plans, ReadBudget budget,
+                            protocol::RecycledVector<Selection>& selections) {
+  protocol::RecycledVector<SweepPart> parts;
+  parts.reserve(plans.size());
+  selections.reserve(plans.size());
+  for (const ReadPlan& plan : plans) {
+    const Selection& selection =
+        selections.emplace_back(budget.exhausted() ? Selection{.limited = true} : look_up(plan));
+    parts.push_back(admit(selection.extents, plan.request, budget));
+  }
+  // Entries in memory need not end together.
+  if (std::ranges::all_of(plans, &ReadPlan::from_memory)) budget.ends_together = false;
+  SweepPlan sweep = plan_sweep(parts, budget, options_.geometry, tail_.begin());
+  for (std::size_t i = 0; i < plans.size(); ++i) {
+    Selection& selection = selections[i];
+    selection.count = sweep.counts[i];
+    selection.is_cut = selection.count < parts[i].count;
+    selection.limited = selection.limited || parts[i].limited || selection.is_cut;
+  }
+  return sweep;
+}
+
+LogReader::Selection LogReader::look_up(const ReadPlan& plan) {
   const PlannedRead& planned = planned_of(plan);
   const bool may_skip = plan.request.timestamp_min && plan.request.from < planned.files_end;
   const ReadPlan effective = may_skip ? without_earlier(plan, planned) : plan;
   auto located = extents_of(effective, planned);
   if (located.has_error()) return {.error = located.error()};
 
-  Selection selection{.from = effective.request.from, .extents = *std::move(located)};
-  std::size_t count = 0;
-  std::size_t bytes = 0;
-  for (const Extent& extent : selection.extents) {
-    const bool is_lost = extent.size_bytes < kEntryHeaderBytes;
-    if (is_lost && count == 0) return {.error = make_error_code(StorageErrc::corrupt)};
-    if (is_lost) break;
-    if (count > 0 && extent.begin < selection.extents[count - 1].begin) {
-      doubt_unless_trimmed(plan, planned);
-      break;
-    }
-    if (count > 0 && extent.begin >= plan.request.position_end) break;
-    selection.limited = !budget.take(batch_bytes_min(extent.size_bytes), bytes, plan.request.bytes_max);
-    if (selection.limited) break;
-    bytes += batch_bytes_min(extent.size_bytes);
-    ++count;
-  }
-  selection.batch_count = count;
-  if (count < selection.extents.size() && plan.request.from < planned.files_end)
-    selection.following = selection.extents[count].begin;
-  selection.extents.resize(count);
-  return selection;
+  Extents& extents = *located;
+  const auto is_lost = [](const Extent& extent) { return extent.size_bytes < kEntryHeaderBytes; };
+  if (!extents.empty() && is_lost(extents.front())) return {.error = make_error_code(StorageErrc::corrupt)};
+  extents.erase(std::ranges::find_if(extents, is_lost), extents.end());
+  const auto misplaced = std::ranges::is_sorted_until(extents, {}, &Extent::begin);
+  if (misplaced != extents.end()) doubt_unless_trimmed(plan, planned);
+  extents.erase(misplaced, extents.end());
+  return {.from = effective.request.from, .extents = std::move(extents)};
 }
 
 Result<ReadBatches> LogReader::finish(const ReadPlan& plan, const Selection& selection, const BatchCollector& collector,
@@ -182,11 +182,12 @@ Result<ReadBatches> LogReader::finish(const ReadPlan& plan, const Selection& sel
   if (planned.identity->generation.load() != plan.generation) return make_error_code(StorageErrc::stale_read);
   if (collector.suspects_queue()) doubt_unless_trimmed(plan, planned);
   found.limited = selection.limited;
-  if (selection.following.value > 0 && found.batches.size() == selection.batch_count) {
+  if (plan.request.from < planned.files_end && !selection.is_cut && selection.count < selection.extents.size() &&
+      found.batches.size() == selection.count) {
     const Offset next = !found.offsets.empty()  ? found.offsets.back().end
                         : found.batches.empty() ? selection.from
                                                 : Offset{protocol::RecordBatch(found.batches.back()).next_offset()};
-    planned.identity->read_hints.note(plan.request.from, next, selection.following);
+    planned.identity->read_hints.note(plan.request.from, next, selection.extents[selection.count].begin);
   }
   // Trimmed since it was planned: the files that it needs may be gone, and nothing is damaged. A punch that began
   // before the mapped batches were lent would not spare them.
@@ -206,20 +207,21 @@ ReadPlan LogReader::without_earlier(ReadPlan plan, const PlannedRead& planned) {
 
 Result<Extents> LogReader::extents_of(const ReadPlan& plan, const PlannedRead& planned) {
   if (plan.request.from >= planned.files_end) return planned.extents;
+  const std::size_t bytes_max = lookup_bytes(plan.request);
   bool files_complete = true;
-  TRY(Extents extents, extents_in_files(plan, planned, files_complete));
+  TRY(Extents extents, extents_in_files(plan, planned, bytes_max, files_complete));
   std::size_t bytes = 0;
   for (const Extent& extent : extents) bytes += batch_bytes_min(extent.size_bytes);
   for (const Extent& extent : planned.extents) {
-    if (!files_complete || (!extents.empty() && bytes > plan.request.bytes_max)) break;
+    if (!files_complete || (!extents.empty() && bytes > bytes_max)) break;
     bytes += add(extents, extent.begin, extent.size_bytes);
   }
   return extents;
 }
 
-Result<Extents> LogReader::extents_in_files(const ReadPlan& plan, const PlannedRead& planned, bool& complete) {
+Result<Extents> LogReader::extents_in_files(const ReadPlan& plan, const PlannedRead& planned, std::size_t bytes_max,
+                                            bool& complete) {
   const QueueName name = planned.identity->queue_name();
-  const std::size_t bytes_max = plan.request.bytes_max;
   Extents extents;
   std::size_t bytes = 0;
   bool is_sound = true;
@@ -236,7 +238,7 @@ Result<Extents> LogReader::extents_in_files(const ReadPlan& plan, const PlannedR
   complete = false;
   if (is_resource_shortage(scanned.error())) return scanned.error();
   // The files of a format that was replaced meanwhile are rightly gone.
-  if (name.format != planned.identity->queue_format.load()) return extents_in_files(plan, planned, complete);
+  if (name.format != planned.identity->queue_format.load()) return extents_in_files(plan, planned, bytes_max, complete);
   doubt_unless_trimmed(plan, planned);
   if (extents.empty()) return make_error_code(answer_without_units(*planned.identity));
   return extents;
@@ -248,96 +250,6 @@ bool LogReader::is_possible(const Extent& entry) const {
   const std::int64_t place = options_.geometry.place_in_file(entry.begin);
   return entry.size_bytes >= kEntryHeaderBytes && entry.size_bytes <= options_.entry_bytes_max &&
          place >= kSuperblockBytes && entry.size_bytes <= file_bytes - place;
-}
-
-// Slices of equal size drift apart in the log, and the partitions in front then read it a batch at a time. Each keeps a
-// quarter of its slice, so that one that is far ahead of the others is not starved.
-void LogReader::align(std::span<Selection> selections) {
-  protocol::RecycledVector<LogPosition> ends;
-  for (const Selection& selection : selections)
-    if (selection.limited && !selection.extents.empty()) ends.push_back(selection.extents.back().begin);
-  if (ends.size() < kAlignedSlicesMin) return;
-  const auto median = std::next(ends.begin(), std::ssize(ends) / 2);
-  std::ranges::nth_element(ends, median);
-  for (Selection& selection : selections) {
-    if (!selection.limited || selection.extents.empty()) continue;
-    Extents& extents = selection.extents;
-    const auto kept_min = std::next(extents.begin(), std::ssize(extents) / 4);
-    const auto last = std::ranges::lower_bound(kept_min, std::prev(extents.end()), *median, {}, &Extent::begin);
-    extents.erase(std::next(last), extents.end());
-  }
-}
-
-void LogReader::keep_front(std::span<Selection> selections, std::size_t bytes) {
-  Extents all;
-  for (const Selection& selection : selections)
-    all.insert(all.end(), selection.extents.begin(), selection.extents.end());
-  auto left_bytes = static_cast<std::int64_t>(bytes);
-  std::int64_t all_bytes = 0;
-  for (const Extent& extent : all) all_bytes += extent.size_bytes;
-  if (all_bytes <= left_bytes) return;
-  std::ranges::sort(all, {}, &Extent::begin);
-  auto last = all.begin();
-  for (; left_bytes > last->size_bytes; ++last) left_bytes -= last->size_bytes;
-  for (Selection& selection : selections) {
-    const auto later = std::ranges::upper_bound(selection.extents, last->begin, {}, &Extent::begin);
-    selection.limited = selection.limited || later != selection.extents.end();
-    selection.extents.erase(later, selection.extents.end());
-  }
-}
-
-void LogReader::fetch_ahead(std::span<const Selection> selections) {
-  Stretch span{LogPosition{INT64_MAX}, LogPosition{0}};
-  std::int64_t bytes = 0;
-  for (const Selection& selection : selections) {
-    for (const Extent& extent : selection.extents) {
-      span.begin = std::min(span.begin, extent.begin);
-      span.end.value = std::max(span.end.value, extent.begin.value + extent.size_bytes);
-      bytes += extent.size_bytes;
-    }
-  }
-  if (bytes == 0) return;
-  const auto first = log_files_.open_to_read(log_file_path(options_.geometry.file_of(span.begin)));
-  if (first.has_value() && (*first)->is_paced()) return;
-  Stretch next;
-  {
-    const std::lock_guard lock(ahead_mutex_);
-    next = ahead_.next(span, bytes);
-  }
-  read_ahead(next);
-}
-
-// The disk would otherwise be idle while the response is sent and the consumer prepares its next request.
-bool LogReader::fetch_next_window(std::span<const ReadPlan> plans, std::span<const Selection> selections) {
-  const std::ptrdiff_t count = std::ranges::count_if(plans, has_window);
-  if (count == 0) return false;
-  // A few reads may have windows of their own.
-  auto windowed = plans | std::views::filter(has_window);
-  const LogPosition end = std::next(windowed.begin(), count / 2)->request.position_end;
-  LogPosition begin = end;
-  std::int64_t cost_bytes = 0;
-  for (std::size_t i = 0; i < plans.size(); ++i) {
-    if (plans[i].request.position_end != end) continue;
-    for (const Extent& extent : selections[i].extents) {
-      begin = std::min(begin, extent.begin);
-      cost_bytes += std::max<std::int64_t>(extent.size_bytes, kIoOperationBytes);
-    }
-  }
-  const std::int64_t bytes = end.value - begin.value;
-  if (cost_bytes >= bytes) read_ahead({end, LogPosition{end.value + std::min(bytes, kWindowReadAheadBytesMax)}});
-  return true;
-}
-
-void LogReader::read_ahead(Stretch next) {
-  // What is in memory is not read from the disk, and the writer may be at work there.
-  next.end = std::min(next.end, tail_.begin());
-  while (next.begin < next.end) {
-    const LogPosition end = std::min(next.end, options_.geometry.next_file(next.begin));
-    const auto file = log_files_.open_to_read_ahead(log_file_path(options_.geometry.file_of(next.begin)));
-    const auto place = static_cast<std::uint64_t>(options_.geometry.place_in_file(next.begin));
-    if (file.has_value()) (*file)->read_ahead(place, static_cast<std::uint64_t>(end.value - next.begin.value));
-    next.begin = end;
-  }
 }
 
 }  // namespace braid::storage

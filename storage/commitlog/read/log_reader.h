@@ -3,7 +3,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
-#include <mutex>
+#include <optional>
 #include <span>
 
 #include "protocol/base/recycled_memory.h"
@@ -11,7 +11,8 @@
 #include "storage/commitlog/format/commit_log_format.h"
 #include "storage/commitlog/format/log_geometry.h"
 #include "storage/commitlog/read/entry_loader.h"
-#include "storage/commitlog/read/read_ahead.h"
+#include "storage/commitlog/read/sweep_plan.h"
+#include "storage/commitlog/read/sweep_read_ahead.h"
 #include "storage/commitlog/state/shard_state.h"
 #include "storage/commitlog/write/tail.h"
 #include "storage/consumequeue/consume_queue_files.h"
@@ -34,8 +35,8 @@ struct PlannedRead {
 std::shared_ptr<const PlannedRead> plan_of(const ShardPartition& partition, const ReadRequest& request,
                                            LogPosition written);
 
-/// Fetches planned reads from the tail, else from the log's files, where neighbours are read at once; checks all that
-/// was on a disk. Any thread.
+/// Follows each read from its offset to the units of its ConsumeQueue, and from there to the entries in the tail or in
+/// the log's files. It verifies all that was on a disk. plan_sweep() decides how the log is read. Any thread.
 class LogReader {
  public:
   struct Options {
@@ -46,8 +47,14 @@ class LogReader {
   };
   /// All outlive it.
   LogReader(Options options, const Tail& tail, OpenFiles& log_files, ConsumeQueueFiles& queues)
-      : options_(options), tail_(tail), log_files_(log_files), queues_(queues) {}
+      : options_(options),
+        tail_(tail),
+        log_files_(log_files),
+        queues_(queues),
+        read_ahead_(options.geometry, log_files) {}
 
+  /// The bytes_max with which plan_of() should be called for this request.
+  std::size_t lookup_bytes(const ReadRequest& request) const { return read_ahead_.lookup_bytes(request); }
   Result<ReadBatches> read(const ReadPlan& plan);
   /// Selects the entries of all plans first, then loads them in one pass over the log.
   ReadResults read_many(std::span<const ReadPlan> plans, ReadBudget budget);
@@ -73,10 +80,12 @@ class LogReader {
   struct Selection {
     boost::system::error_code error = {};
     Offset from = {};
-    Extents extents = {};  // at rising positions
+    Extents extents = {};   // at rising positions; more than the limits admit
+    std::size_t count = 0;  // of those that are loaded
     bool limited = false;
-    std::size_t batch_count = 0;  // that were selected at first
-    LogPosition following = {};   // of the batch after those, if the queue's files have told it
+    bool is_cut = false;  // by the end of the sweep
+
+    std::span<const Extent> loaded() const { return std::span(extents).first(count); }
   };
 
   /// Any thread: this queue's files don't hold what they should.
@@ -94,24 +103,17 @@ class LogReader {
   }
   /// The plan from where a record with the time that is looked for may be. Times that can't be read say nothing.
   ReadPlan without_earlier(ReadPlan plan, const PlannedRead& planned);
-  Selection select(const ReadPlan& plan, ReadBudget& budget);
+  Selection look_up(const ReadPlan& plan);
+  SweepPlan select(std::span<const ReadPlan> plans, ReadBudget budget, protocol::RecycledVector<Selection>& selections);
   Result<ReadBatches> finish(const ReadPlan& plan, const Selection& selection, const BatchCollector& collector,
                              ReadBatches found);
-  /// What may be handed out: up to the first that exceeds the limit.
+  /// Up to the first that exceeds lookup_bytes().
   Result<Extents> extents_of(const ReadPlan& plan, const PlannedRead& planned);
   /// The extents of units in the queue's files, from the request on; `complete` if they reach files_end.
-  Result<Extents> extents_in_files(const ReadPlan& plan, const PlannedRead& planned, bool& complete);
+  Result<Extents> extents_in_files(const ReadPlan& plan, const PlannedRead& planned, std::size_t bytes_max,
+                                   bool& complete);
   /// An entry can lie there.
   bool is_possible(const Extent& entry) const;
-  /// Shortens the slices that end beyond most others.
-  static void align(std::span<Selection> selections);
-  /// Ends all slices at the position in the log below which they have `bytes` together.
-  static void keep_front(std::span<Selection> selections, std::size_t bytes);
-  /// Has the disk fetch what readers will come to next, where they take all of the log.
-  void fetch_ahead(std::span<const Selection> selections);
-  /// The same for reads that end at a common position. Returns false if these are not such reads.
-  bool fetch_next_window(std::span<const ReadPlan> plans, std::span<const Selection> selections);
-  void read_ahead(Stretch next);
 
   const Options options_;
   const Tail& tail_;
@@ -120,8 +122,7 @@ class LogReader {
   std::atomic<bool> some_doubted_{false};
   std::atomic<std::uint64_t> read_bytes_{0};
   std::atomic<std::uint64_t> asked_bytes_{0};
-  std::mutex ahead_mutex_;
-  ReadAhead ahead_;  // under the mutex
+  SweepReadAhead read_ahead_;
 };
 
 }  // namespace braid::storage

@@ -59,36 +59,23 @@ void MappedLoader::add(std::size_t index, const ReadPlan& plan, const PartitionI
   for (const Extent& extent : extents) entries_.push_back({extent, &read});
 }
 
-void MappedLoader::load() {
+void MappedLoader::load(const SweepPlan& sweep) {
   if (offered_bytes_ < kMappedReadBytesMin) return reads_.clear();
   const auto position_of_entry = [](const Entry& entry) { return entry.extent.begin; };
   merge_runs(entries_, [](const Entry& left, const Entry& right) { return left.extent.begin < right.extent.begin; });
   for (std::span<const Entry> rest = entries_; !rest.empty();) {
     const LogPosition file_end = log_.geometry.next_file(rest.front().extent.begin);
     const std::span<const Entry> in_file(rest.begin(), std::ranges::lower_bound(rest, file_end, {}, position_of_entry));
-    load_from_one_file(in_file);
+    load_from_one_file(in_file, sweep.is_sequential(in_file.front().extent.begin));
     rest = rest.subspan(in_file.size());
   }
 }
 
-// The kernel's read-ahead loads large folios, which cost a quarter of the CPU time of prefetched pages. But it would
-// load other partitions' entries for a sparse read, and blocks that are about to be written near the tail.
-ReadPattern MappedLoader::pattern_of(std::span<const Entry> entries) const {
-  std::int64_t bytes = 0;
-  for (const Entry& entry : entries) bytes += entry.extent.size_bytes;
-  const Extent& last = entries.back().extent;
-  const std::int64_t end = last.begin.value + last.size_bytes;
-  const bool is_dense = end - entries.front().extent.begin.value < 2 * bytes;
-  const bool is_near_tail =
-      log_.geometry.next_file(last.begin) > log_.tail_begin && end + kReadAheadMarginBytes > log_.tail_begin.value;
-  return is_dense && !is_near_tail ? ReadPattern::kSequential : ReadPattern::kScattered;
-}
-
-void MappedLoader::load_from_one_file(std::span<const Entry> entries) {
+void MappedLoader::load_from_one_file(std::span<const Entry> entries, bool is_sequential) {
   const auto file_bytes = static_cast<std::size_t>(log_.geometry.file_bytes);
   const auto opened = files_.open_to_read(log_file_path(log_.geometry.file_of(entries.front().extent.begin)));
-  const ReadPattern pattern =
-      opened.has_value() && (*opened)->is_paced() ? ReadPattern::kScattered : pattern_of(entries);
+  const ReadPattern pattern = is_sequential && opened.has_value() && !(*opened)->is_paced() ? ReadPattern::kSequential
+                                                                                            : ReadPattern::kScattered;
   const std::shared_ptr<MappedFile> file =
       opened.has_value() ? mappings_->find(*opened, pattern, file_bytes, file_bytes) : nullptr;
   if (file == nullptr) {
@@ -101,6 +88,7 @@ void MappedLoader::load_from_one_file(std::span<const Entry> entries) {
     views.push_back(file->bytes().subspan(static_cast<std::size_t>(log_.geometry.place_in_file(extent.begin)),
                                           static_cast<std::size_t>(extent.size_bytes)));
   const protocol::RecycledVector<ByteView> missing = file->find_missing(views);
+  has_missed_ = has_missed_ || !missing.empty();
   if (pattern == ReadPattern::kScattered) file->prefetch(missing);
 
   protocol::RecycledVector<std::reference_wrapper<Read>> reached;

@@ -8,6 +8,7 @@
 
 #include "protocol/base/recycled_memory.h"
 #include "storage/commitlog/format/log_geometry.h"
+#include "storage/commitlog/read/sweep_plan.h"
 #include "storage/commitlog/state/shard_partition.h"
 #include "storage/env/mapping_cache.h"
 #include "storage/env/open_files.h"
@@ -33,7 +34,10 @@ class MappedLoader {
   /// plan and the identity must outlive this object.
   void add(std::size_t index, const ReadPlan& plan, const PartitionIdentity& identity, Offset from,
            std::span<const Extent> extents);
-  void load();
+  bool empty() const { return entries_.empty(); }
+  void load(const SweepPlan& sweep);
+  /// Whether any entry had to come from the disk.
+  bool has_missed() const { return has_missed_; }
   /// Whether take() has all the batches of this read.
   bool has(std::size_t index) const { return index < reads_.size() && reads_[index].is_good; }
   ReadBatches take(std::size_t index) { return std::move(reads_[index].result); }
@@ -58,8 +62,7 @@ class MappedLoader {
     Read* read = nullptr;
   };
 
-  void load_from_one_file(std::span<const Entry> entries);
-  ReadPattern pattern_of(std::span<const Entry> entries) const;
+  void load_from_one_file(std::span<const Entry> entries, bool is_sequential);
   bool verify(Read& read, const Extent& extent, ByteView entry) const;
 
   const Log log_;
@@ -70,6 +73,7 @@ class MappedLoader {
   protocol::RecycledVector<Entry> entries_;
   std::size_t offered_bytes_ = 0;
   std::uint64_t loaded_bytes_ = 0;
+  bool has_missed_ = false;
 };
 
 }  // namespace braid::storage

@@ -8,10 +8,12 @@ namespace braid::storage {
 
 Stretch ReadAhead::next(Stretch span, std::int64_t bytes) {
   // Entries that lie close together are read ahead by the kernel, which sees them follow each other.
-  if (span.bytes() < 2 * bytes) return {};
+  is_shared_ = false;
+  if (Demand{span, bytes}.density() == Density::kContiguous) return {};
   Round& round = round_of(span);
   round.read_bytes += bytes;
-  if (!round.follows && !round.reads_all()) return {};
+  is_shared_ = round.follows || round.reads_all();
+  if (!is_shared_) return {};
   const std::int64_t ahead_bytes = std::min(2 * span.bytes(), kReadAheadBytesMax);
   const LogPosition begin = std::max(round.asked, span.begin);
   const LogPosition end{std::min(begin.value + kReadAheadFactor * bytes, span.begin.value + ahead_bytes)};
