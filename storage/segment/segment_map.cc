@@ -40,6 +40,13 @@ std::optional<SegmentRead> Segment::read_mapped(const ReadRequest& request, Mapp
   std::unique_lock lock(mutex_);
   const std::uint64_t truncations = truncations_;
   lock.unlock();
+  // Otherwise the first header would cost a disk operation of its own, which doubles those of a small segment.
+  bool is_preloaded = false;
+  if (request.from <= base_) {
+    const auto log = open_log();
+    is_preloaded = log.has_value() && (*log)->is_paced();
+    if (is_preloaded) read_ahead_if_paced(**log, info(), 0, kMappedReadBytesMin);
+  }
   const auto located = locate(request.from);
   if (located.has_error()) return std::nullopt;
   if (!*located) return SegmentRead::kReachedEnd;
@@ -61,7 +68,8 @@ std::optional<SegmentRead> Segment::read_mapped(const ReadRequest& request, Mapp
       mappings.find(*opened, pattern, begin + bytes_max, file_bytes + file_bytes / kSegmentBytesPerGrowthByte);
   if (file == nullptr) return std::nullopt;
   const ByteView range = file->bytes().subspan(begin, bytes_max);
-  const std::size_t trusted_bytes = verified_bytes(*file, truncations, range);
+  // Preloaded pages are resident, but may have just come from the disk.
+  const std::size_t trusted_bytes = is_preloaded ? 0 : verified_bytes(*file, truncations, range);
   if (trusted_bytes < bytes_max) read_ahead_if_paced(**opened, state, first.position, bytes_max);
 
   Cursor at{first.batch.base, first.position};

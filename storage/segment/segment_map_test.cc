@@ -11,9 +11,11 @@
 
 #include "protocol/records/record_batch.h"
 #include "storage/env/descriptor.h"
+#include "storage/env/io_scheduler.h"
 #include "storage/env/mapping_cache.h"
 #include "storage/env/mapping_limits.h"
 #include "storage/env/mapping_registry.h"
+#include "storage/env/paced_file_system.h"
 #include "storage/env/page_transfer.h"
 #include "storage/env/posix_file_system.h"
 #include "storage/segment/segment.h"
@@ -72,14 +74,22 @@ class SegmentMapTest : public testing::Test {
     mappings_.sweep();
     return response;
   }
+  bool evict() {
+    clock_.time += kMappingIdleTime;
+    mappings_.sweep();
+    const auto file = *files_->open(segment_->log_path(), {.mode = OpenMode::kWrite});
+    expect_ok(file->sync());
+    return evict_pages(*file, 0) && !find_uncached(*file, std::array{FileRange{0, 1}}).empty();
+  }
   void corrupt() {
     const auto file = *files_->open(segment_->log_path(), {.mode = OpenMode::kWrite});
     expect_ok(file->write(2 * kBatchBytes + 100, protocol::as_bytes("corrupt")));
   }
 
   TemporaryDirectory directory_;
-  std::unique_ptr<FileSystem> files_ = *open_posix_file_system(directory_.path());
   SteppedClock clock_;
+  const std::shared_ptr<IoScheduler> scheduler_ = std::make_shared<IoScheduler>(clock_);
+  std::unique_ptr<FileSystem> files_ = pace_file_system(*open_posix_file_system(directory_.path()), scheduler_);
   MappingCache mappings_{clock_, 2};
   FileCache cache_{*files_, 2};
   const std::string stem_ = segment_stem("p", Offset{0});
@@ -99,14 +109,27 @@ TEST_F(SegmentMapTest, VerifiesABatchAgainOnlyAfterTheMappingHasExpired) {
 TEST_F(SegmentMapTest, VerifiesABatchAgainAfterItsPagesWereEvicted) {
   ASSERT_TRUE(map_all().has_value());
   corrupt();
-  clock_.time += kMappingIdleTime;
-  mappings_.sweep();
-  const auto file = *files_->open(segment_->log_path(), {.mode = OpenMode::kWrite});
-  expect_ok(file->sync());
-  if (!evict_pages(*file, 0) || find_uncached(*file, std::array{FileRange{0, 1}}).empty())
-    GTEST_SKIP() << "this file system keeps its pages";
+  if (!evict()) GTEST_SKIP() << "this file system keeps its pages";
   EXPECT_FALSE(map_all().has_value());
   EXPECT_FALSE(map_all().has_value()) << "the corrupt page is resident now";
+}
+
+TEST_F(SegmentMapTest, APacedReadVerifiesAgainWhatItHasLoadedWithTheFirstHeader) {
+  scheduler_->note_durable_write(clock_.now());
+  ASSERT_TRUE(map_all().has_value());
+  corrupt();
+  if (!evict()) GTEST_SKIP() << "this file system keeps its pages";
+  EXPECT_FALSE(map_all().has_value());
+}
+
+TEST_F(SegmentMapTest, APacedReadLoadsASmallSegmentTogetherWithItsFirstHeader) {
+  if (!evict()) GTEST_SKIP() << "this file system keeps its pages";
+  scheduler_->note_durable_write(clock_.now());
+  ReadBatches read;
+  // It ends at the first header, so only the load of that header can have brought in the rest.
+  EXPECT_EQ(segment_->read_mapped({Offset{0}, Offset{0}, 1 << 20}, mappings_, read), SegmentRead::kStopped);
+  const auto file = *files_->open(segment_->log_path(), {});
+  EXPECT_TRUE(find_uncached(*file, std::array{FileRange{0, kCount * kBatchBytes}}).empty());
 }
 
 TEST_F(SegmentMapTest, TruncationLeavesAnUnsentResponseAsItWas) {
