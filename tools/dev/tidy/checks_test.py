@@ -246,6 +246,13 @@ class Links(PlantedTree):
         page = "## 2. Kafka's `keys`\n```sh\n# comment\n```\n[a](#2-kafkas-keys) [b](a.md#2-kafkas-keys) [c](#comment) [d](a.md#gone)\n"
         self.assertEqual(self.rules(links.check, "docs/a.md", page), ["a.md has no heading #comment", "a.md has no heading #gone"])
 
+    def test_a_link_to_a_function_must_lead_to_its_definition(self):
+        source = "class Log {};\nclass Tail;\n// Log::read() {\nvoid flush();\nint Log::append(int a,\n    int b) {\n  if (sync()) {\n  }\n}\n"
+        pathlib.Path(self.folder.name, "log.cc").write_text(source)
+        page = " ".join(f"[`{name}`](log.cc)" for name in ("Log", "Log::append", "Tail", "Log::read", "flush", "sync", "append", "Log::app"))
+        self.assertEqual([rule.split()[-1] for rule in self.rules(links.check, "a.md", page + "\n")],
+                         ["Tail", "Log::read", "flush", "sync", "append", "Log::app"])
+
     def test_an_index_must_link_to_every_page_of_its_folder(self):
         docs = pathlib.Path(self.folder.name, "docs")
         docs.mkdir()

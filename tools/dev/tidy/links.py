@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Each relative link of each Markdown file leads to a file and a heading that exist, and each index is complete.
+A link to a C++ file whose text is a name in backticks must lead to the definition of that function or class.
 
 usage: links.py PROJECT_ROOT
 """
@@ -14,6 +15,13 @@ from source_tree import Finding, files, lines, report
 LINK = re.compile(r"\]\(([^)#\s]*)(?:#([^)]*))?\)")
 CODE_BLOCK = re.compile(r"^```.*?^```", re.DOTALL | re.MULTILINE)
 HEADING = re.compile(r"^#+ (.*)", re.MULTILINE)
+CODE_LINK = re.compile(r"\[`([\w:]+)`\]\(([^)#\s]+\.(?:cc|h))\)")
+
+
+def defines(source: pathlib.Path, name: str) -> bool:
+    """Definitions at namespace scope begin in the first column, unlike calls and comments."""
+    function, of_type = rf"^(\w.*[ *&])?{name}\([^;{{]*\{{", rf"^(class|struct) {name}\b[^;]*\{{"
+    return re.search(f"{function}|{of_type}", source.read_text(encoding="utf-8"), re.MULTILINE) is not None
 
 
 def anchors(page: pathlib.Path) -> set[str]:
@@ -37,6 +45,10 @@ def check(root):
     findings = list(unlisted_pages(root, documents))
     for path in documents:
         for number, text in lines(root, path):
+            for name, target in CODE_LINK.findall(text):
+                source = pathlib.Path(root) / path.parent / target
+                if source.exists() and not defines(source, name):
+                    findings.append(Finding(path, number, f"{source.name} does not define {name}"))
             for target, anchor in LINK.findall(text):
                 if "://" in target or target.startswith("mailto:"):
                     continue
