@@ -62,6 +62,11 @@ ConnectionSet::ConnectionSet(asio::io_context& loop, const ConnectionSettings& s
 
 ConnectionSet::~ConnectionSet() = default;
 
+bool ConnectionSet::OldestFirst::operator()(const std::shared_ptr<Connection>& a,
+                                            const std::shared_ptr<Connection>& b) const {
+  return a->opened_at() != b->opened_at() ? a->opened_at() < b->opened_at() : a < b;
+}
+
 void ConnectionSet::add(asio::ip::tcp::socket socket, Peer peer) {
   ++accepted_;
   prepare(socket);

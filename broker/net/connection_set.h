@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <unordered_set>
+#include <set>
 #include <vector>
 
 #include "broker/api/dispatch.h"
@@ -52,6 +52,11 @@ class ConnectionSet {
   void add_to(std::map<std::int16_t, RequestSum>& requests, ConnectionFigures& figures) const;
 
  private:
+  /// An order by address alone would make a simulation's runs differ.
+  struct OldestFirst {
+    bool operator()(const std::shared_ptr<Connection>& a, const std::shared_ptr<Connection>& b) const;
+  };
+
   void prepare(boost::asio::ip::tcp::socket& socket) const;
   void start(std::shared_ptr<Connection> connection);
   void finished(const std::shared_ptr<Connection>& connection);
@@ -78,7 +83,7 @@ class ConnectionSet {
   bool reads_first_ = false;
   bool draining_ = false;
   bool reported_ = false;  // that it is drained
-  std::unordered_set<std::shared_ptr<Connection>> connections_;
+  std::set<std::shared_ptr<Connection>, OldestFirst> connections_;
   /// Closed connections that keep their share of the pipeline memory until their requests have completed. Otherwise a
   /// client could get a new share by reconnecting. That memory bounds their number.
   std::vector<std::shared_ptr<Connection>> closed_pipelines_;
