@@ -98,6 +98,7 @@ braid_unit(metadata cluster/model cluster/controller metadata metadata/topics me
 braid_unit(administration COLD security/delegation metadata/etcd cluster/service coordinator/streams audit api/audit api/cluster api/configs api/replicas api/security api/topics)
 braid_unit(tiering partition/remote tiering/store/s3 tiering/store tiering/format tiering/manifest tiering/read tiering/rules tiering/service)
 braid_unit(simulation COLD directories/testing directories/testing/machine directories/testing/clients)
+braid_unit(cluster_simulation COLD cluster/testing cluster/testing/machines cluster/testing/clients)
 braid_unit(test_support COLD testing)
 braid_unit(assembly COLD tiering/catalog tiering/admin telemetry api/group_reports http http/explorer .)
 
@@ -139,12 +140,21 @@ braid_library(braid_broker_testing FOLDERS testing DEPS braid_broker braid_stora
 set_target_properties(braid_broker_testing PROPERTIES EXCLUDE_FROM_ALL ON)
 braid_test(broker_test MERGED FOLDERS ${foundation_folders} ${folders}
   DEPS braid_broker_testing braid_storage_testing braid_protocol_testing braid_test_allocations)
-# The simulation replaces the C library's thread functions, so it is a program of its own. Its threads never run at the same time.
+# The simulations replace the C library's thread functions, so each is a program of its own. Their threads never run at the same time.
 if(BRAID_TESTS AND NOT BRAID_SANITIZE STREQUAL "thread")
   braid_library(braid_directory_simulation FOLDERS directories/testing directories/testing/machine directories/testing/clients
     DEPS braid_broker_testing braid_storage_testing braid_protocol_testing ${CMAKE_DL_LIBS})
   set_target_properties(braid_directory_simulation PROPERTIES EXCLUDE_FROM_ALL ON)
   braid_test(directory_simulation_test FOLDERS directories/testing DEPS braid_directory_simulation)
+
+  braid_library(braid_cluster_simulation FOLDERS cluster/testing cluster/testing/machines cluster/testing/clients DEPS braid_directory_simulation)
+  set_target_properties(braid_cluster_simulation PROPERTIES EXCLUDE_FROM_ALL ON)
+  # posix_volumes(), the constructor of StopSignals and log(), which cluster/testing/machines/broker_process.cc gives to each broker separately.
+  target_link_options(braid_cluster_simulation INTERFACE
+    LINKER:--wrap=_ZN5braid6broker13posix_volumesEv
+    LINKER:--wrap=_ZN5braid6broker11StopSignalsC1ERN5boost4asio10io_contextESt8functionIFviEE
+    LINKER:--wrap=_ZN5braid6broker3logENS0_8LogLevelESt17basic_string_viewIcSt11char_traitsIcEES5_St16initializer_listINS0_8LogFieldEE)
+  braid_test(cluster_simulation_test FOLDERS cluster/testing DEPS braid_cluster_simulation)
 endif()
 braid_fuzzers(FOLDERS transport security/kerberos security/sasl DEPS braid_broker_foundation)
 braid_fuzzers(FOLDERS mirror telemetry DEPS braid_broker)

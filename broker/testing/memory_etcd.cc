@@ -29,6 +29,11 @@ bool condition_holds(const std::map<std::string, EtcdEntry>& entries, const Etcd
 EtcdResponse MemoryEtcdServer::execute(const EtcdTransaction& transaction) {
   const auto holds = [this](const EtcdCondition& condition) { return condition_holds(entries, condition); };
   EtcdResponse response{.succeeded = std::ranges::all_of(transaction.conditions, holds), .revision = ++revision};
+  const auto report_change = [this](const std::string& key) {
+    for (const auto& [client, watch] : watches) {
+      if (range_has(watch.first, key)) watch.second(revision);
+    }
+  };
   std::size_t bytes = 0;
   for (const EtcdOperation& operation : response.succeeded ? transaction.then : transaction.otherwise) {
     std::vector<EtcdEntry>& found = response.found.emplace_back();
@@ -38,14 +43,15 @@ EtcdResponse MemoryEtcdServer::execute(const EtcdTransaction& transaction) {
       }
     } else if (const auto* put = std::get_if<EtcdPut>(&operation)) {
       EtcdEntry& entry = entries[put->key];
-      entry = {put->key, put->value, entry.key.empty() ? revision : entry.create_revision, revision};
+      entry = {put->key, put->value, entry.key.empty() ? revision : entry.create_revision, revision, put->lease};
       bytes += put->value.size();
-      for (const auto& [client, watch] : watches) {
-        if (range_has(watch.first, put->key)) watch.second(revision);
-      }
+      report_change(put->key);
     } else {
-      std::erase_if(entries,
-                    [&](const auto& each) { return range_has(std::get<EtcdDelete>(operation).range, each.first); });
+      std::erase_if(entries, [&](const auto& each) {
+        const bool is_deleted = range_has(std::get<EtcdDelete>(operation).range, each.first);
+        if (is_deleted) report_change(each.first);
+        return is_deleted;
+      });
     }
   }
   protocol::check(bytes <= kEtcdRequestBytesMax && response.found.size() <= kEtcdOperationsMax,

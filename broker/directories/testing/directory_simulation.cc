@@ -1,10 +1,6 @@
 #include "broker/directories/testing/directory_simulation.h"
 
 #include <fmt/format.h>
-#include <sys/mman.h>
-#include <sys/resource.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
@@ -24,11 +20,9 @@
 #include "broker/directories/testing/machine/journal.h"
 #include "broker/directories/testing/quiet_partitions.h"
 #include "broker/directories/testing/site_load.h"
-#include "broker/logging/log.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/replication/service/side_files.h"
 #include "protocol/records/record_batch.h"
-#include "storage/env/descriptor.h"
 #include "storage/limits.h"
 #include "storage/relocation/relocating_store.h"
 
@@ -41,9 +35,8 @@ constexpr int kEpisodesPerRun = 6;
 /// An episode with a flood costs several ordinary ones.
 constexpr int kEpisodesOnSmallVolumes = 4;
 constexpr std::size_t kSimulatedPartitionsMin = 5;
-/// Ends a run that spins. A limit on real time would depend on the machine's load.
-constexpr rlim_t kRunCpuSecondsMax = 100;
-constexpr rlim_t kQuietPartitionsPerCpuSecond = 20;
+constexpr std::chrono::seconds kRunCpuTimeMax{100};
+constexpr std::int32_t kQuietPartitionsPerCpuSecond = 20;
 
 bool tree_contains(storage::FileSystem& files, const std::string& path, std::string_view text) {
   bool is_found = false;
@@ -308,45 +301,16 @@ class DirectorySimulation {
   std::size_t journal_begin_ = 0;  // of the current episode
 };
 
-[[noreturn]] void run_in_child(std::uint64_t seed, const std::string& layout, std::int32_t quiet_partition_count,
-                               int journal) {
-  const rlim_t seconds = kRunCpuSecondsMax + static_cast<rlim_t>(quiet_partition_count) / kQuietPartitionsPerCpuSecond;
-  const rlimit cpu{seconds, seconds};
-  protocol::check(::dup2(journal, STDERR_FILENO) >= 0 && ::setrlimit(RLIMIT_CPU, &cpu) == 0, "a run is set up");
-  start_deterministic_threads(seed);
-  DirectorySimulation simulation(seed, layout, quiet_partition_count);
-  simulation.run();
-  finish_logging();
-  ::_exit(0);
-}
-
 }  // namespace
 
 SimulationOutcome simulate_directories(std::uint64_t seed, const std::string& layout,
                                        std::int32_t quiet_partition_count) {
-  const storage::Descriptor journal(::memfd_create("journal", 0));
-  static_cast<void>(std::fflush(nullptr));  // so that the child has nothing to write again
-  const pid_t child = ::fork();
-  if (child == 0) run_in_child(seed, layout, quiet_partition_count, journal.number());
-  int status = 0;
-  protocol::check(child > 0 && ::waitpid(child, &status, 0) == child, "a run has a process");
-
-  SimulationOutcome outcome{read_journal(journal.number()), {}, {}};
-  std::set<std::string> invariants;
-  std::string last_line;
-  std::istringstream lines(outcome.journal);
-  for (std::string line; std::getline(lines, line); last_line = line) {
-    if (line.starts_with(kViolationPrefix)) {
-      const std::string violation = line.substr(kViolationPrefix.size());
-      if (invariants.insert(violation.substr(0, violation.find(':'))).second) outcome.violations.push_back(violation);
-    } else if (line.starts_with(kCountedPrefix)) {
-      const std::size_t name = line.find(' ', kCountedPrefix.size()) + 1;
-      outcome.counts[line.substr(name, line.find(':', name) - name)] += std::stoull(line.substr(kCountedPrefix.size()));
-    }
-  }
-  if (status != 0)
-    outcome.violations.push_back(fmt::format("the run ended with wait status {} after: {}", status, last_line));
-  return outcome;
+  const std::chrono::seconds cpu_time_max = kRunCpuTimeMax + quiet_partition_count / kQuietPartitionsPerCpuSecond * 1s;
+  return run_forked(seed, cpu_time_max, [&] {
+    DirectorySimulation simulation(seed, layout, quiet_partition_count);
+    simulation.run();
+    end_forked_run();
+  });
 }
 
 }  // namespace braid::broker

@@ -10,7 +10,6 @@
 
 #include "broker/directories/testing/machine/deterministic_threads.h"
 #include "broker/directories/testing/machine/journal.h"
-#include "protocol/messages/01_fetch.h"
 #include "protocol/messages/02_list_offsets.h"
 #include "protocol/records/control_batch.h"
 
@@ -49,7 +48,8 @@ std::vector<protocol::RecordBatch> own_batches(const FetchResponse::PartitionDat
   return batches;
 }
 
-/// Adds the batches of a response as a read_committed consumer sees them. Returns the offset after them.
+}  // namespace
+
 std::int64_t add_served(const FetchResponse::PartitionData& response, const NamedPartition& partition,
                         ServedPartition& served) {
   std::set<std::pair<std::int64_t, std::int64_t>> aborted;  // by producer and first offset
@@ -73,8 +73,6 @@ std::int64_t add_served(const FetchResponse::PartitionData& response, const Name
   }
   return next;
 }
-
-}  // namespace
 
 std::optional<Reply> SimulatedConsumer::fetch(const NamedPartition& partition, std::int64_t offset,
                                               bool read_committed) {

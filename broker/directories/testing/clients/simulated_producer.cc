@@ -15,7 +15,6 @@
 #include "protocol/messages/24_add_partitions_to_txn.h"
 #include "protocol/messages/26_end_txn.h"
 #include "protocol/messages/api_key.h"
-#include "protocol/testing/test_batches.h"
 
 namespace braid::broker {
 namespace {
@@ -31,16 +30,6 @@ bool producer_retries(ErrorCode error) {
                                      kRequestTimedOut,         kNotEnoughReplicas,         kNotCoordinator,
                                      kCoordinatorNotAvailable, kCoordinatorLoadInProgress, kConcurrentTransactions};
   return std::ranges::count(kRetriable, error) > 0;
-}
-
-/// The label is repeated, so that a search also finds a part of the record.
-protocol::OwnedRecord labelled_record(const NamedPartition& partition, std::uint64_t serial, std::size_t bytes,
-                                      std::int64_t timestamp_ms) {
-  constexpr std::size_t kBytesPerLabel = 2000;
-  const std::string label = batch_label(partition, serial);
-  std::string value(label.size() + bytes, '.');
-  for (std::size_t at = 0; at <= bytes; at += kBytesPerLabel) value.replace(at, label.size(), label);
-  return {timestamp_ms, key_of_serial(serial), std::move(value)};
 }
 
 /// A Produce response without its header.
@@ -70,6 +59,15 @@ std::optional<ErrorCode> send_labelled(SimulatedBroker& broker, History& history
 }
 
 }  // namespace
+
+protocol::OwnedRecord labelled_record(const NamedPartition& partition, std::uint64_t serial, std::size_t bytes,
+                                      std::int64_t timestamp_ms) {
+  constexpr std::size_t kBytesPerLabel = 2000;
+  const std::string label = batch_label(partition, serial);
+  std::string value(label.size() + bytes, '.');
+  for (std::size_t at = 0; at <= bytes; at += kBytesPerLabel) value.replace(at, label.size(), label);
+  return {timestamp_ms, key_of_serial(serial), std::move(value)};
+}
 
 bool write_plain_batch(SimulatedBroker& broker, History& history, const NamedPartition& partition, std::size_t bytes) {
   const std::uint64_t serial = history.next_serial();

@@ -12,10 +12,14 @@
 
 #include "broker/directories/testing/clients/history.h"
 #include "broker/directories/testing/machine/simulated_broker.h"
+#include "protocol/testing/test_batches.h"
 #include "storage/env/split_mix.h"
 
 namespace braid::broker {
 
+/// A record of about this size. Its label is repeated, so that a search also finds a part of the record.
+protocol::OwnedRecord labelled_record(const NamedPartition& partition, std::uint64_t serial, std::size_t bytes,
+                                      std::int64_t timestamp_ms);
 /// Sends one batch without a producer id, and returns whether it was acknowledged.
 bool write_plain_batch(SimulatedBroker& broker, History& history, const NamedPartition& partition, std::size_t bytes);
 

@@ -25,6 +25,8 @@ class Calendar {
 
   /// This time really passes: as downtime, or as a suspension of the running broker's machine.
   void skip(std::int64_t duration_ms);
+  /// The brokers of a cluster start one by one, so the last downtime has lasted until now for some of them.
+  void prolong_downtime();
   /// Only the broker's clock moves forward, until correct().
   void set_ahead(std::int64_t duration_ms);
   void correct();

@@ -5,9 +5,7 @@
 #include <pthread.h>
 #include <sched.h>
 #include <semaphore.h>
-#include <sys/epoll.h>
 #include <sys/syscall.h>
-#include <sys/timerfd.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -16,10 +14,13 @@
 #include <cstdarg>
 #include <ctime>
 #include <limits>
+#include <map>
 #include <new>
+#include <thread>
 #include <utility>
 #include <vector>
 
+#include "broker/directories/testing/machine/memory_epoll.h"
 #include "protocol/base/check.h"
 #include "storage/env/split_mix.h"
 
@@ -41,6 +42,7 @@ struct ScheduledThread {
   void* argument = nullptr;
   const void* channel = nullptr;  // null unless it is blocked
   std::int64_t deadline_ns = kNeverNs;
+  ThreadGroup* group = nullptr;
 };
 
 /// Only the running thread touches it. It is never destroyed, because detached threads outlive main().
@@ -50,6 +52,8 @@ struct ThreadSchedule {
   storage::SplitMix entropy{0};
   std::int64_t now_ns = 1'000'000 * kSecondNs;
   std::int64_t wall_offset_ns = kWallOffsetNs;
+  std::multimap<std::int64_t, std::function<void()>> calls = {};  // by their time
+  int mutex_waiter_count = 0;                                     // spares most unlocks the search for a waiter
 };
 ThreadSchedule* schedule = nullptr;
 thread_local ScheduledThread* own_thread = nullptr;
@@ -67,17 +71,35 @@ Function* through_sanitizer(const char* wrapper, const char* name) {
   return found != nullptr ? reinterpret_cast<Function*>(found) : from_c_library<Function>(name);
 }
 
-ScheduledThread& choose_thread() {
-  const auto can_run = [](const ScheduledThread* each) {
-    return each->channel == nullptr || each->deadline_ns <= schedule->now_ns;
-  };
-  if (std::ranges::none_of(schedule->threads, can_run)) {
-    schedule->now_ns = std::ranges::min(schedule->threads, {}, &ScheduledThread::deadline_ns)->deadline_ns;
-    protocol::check(schedule->now_ns != kNeverNs, "the threads are not deadlocked");
+/// Returns one of the threads that can run now. If there is none, it advances the time to the next deadline.
+ScheduledThread* choose_thread_or_advance() {
+  std::int64_t next_ns = schedule->calls.empty() ? kNeverNs : schedule->calls.begin()->first;
+  ScheduledThread* chosen = nullptr;
+  std::uint64_t candidate_count = 0;
+  for (ScheduledThread* const each : schedule->threads) {
+    if (each->group != nullptr && each->group->is_paused) continue;
+    if (each->channel == nullptr || each->deadline_ns <= schedule->now_ns) {
+      if (schedule->order.chance(1, ++candidate_count)) chosen = each;
+    } else if (each->deadline_ns < next_ns) {
+      next_ns = each->deadline_ns;
+    }
   }
-  std::uint64_t skipped =
-      schedule->order.below(static_cast<std::uint64_t>(std::ranges::count_if(schedule->threads, can_run)));
-  return **std::ranges::find_if(schedule->threads, [&](const auto* each) { return can_run(each) && skipped-- == 0; });
+  if (chosen != nullptr) return chosen;
+  protocol::check(next_ns != kNeverNs, "the threads are not deadlocked");
+  schedule->now_ns = next_ns;
+  return nullptr;
+}
+
+ScheduledThread& choose_thread() {
+  while (true) {
+    auto& calls = schedule->calls;
+    while (!calls.empty() && calls.begin()->first <= schedule->now_ns) calls.extract(calls.begin()).mapped()();
+    if (ScheduledThread* const chosen = choose_thread_or_advance()) return *chosen;
+  }
+}
+
+std::int64_t own_wall_offset_ns() {
+  return schedule->wall_offset_ns + (own_thread->group == nullptr ? 0 : own_thread->group->clock_error.count());
 }
 
 void await_turn() {
@@ -99,7 +121,7 @@ bool block_until(const void* channel, std::int64_t deadline_ns) {
 std::int64_t deadline_ns_of(const timespec& time) {
   if (time.tv_sec >= kNeverNs / kSecondNs) return kNeverNs;
   const std::int64_t ns = time.tv_sec * kSecondNs + time.tv_nsec;
-  return ns >= kWallOffsetNs ? ns - schedule->wall_offset_ns : ns;
+  return ns >= kWallOffsetNs ? ns - own_wall_offset_ns() : ns;
 }
 
 /// Passes the turn on when a thread ends. It is the thread's first thread_local, so it is destroyed after all others.
@@ -139,8 +161,6 @@ long futex(const int* word, int operation, int expected, const timespec* timeout
   return -1;
 }
 
-constexpr char kEpollChannel = 0;
-
 }  // namespace
 
 void start_deterministic_threads(std::uint64_t seed) {
@@ -151,6 +171,7 @@ void start_deterministic_threads(std::uint64_t seed) {
   static_cast<void>(::sched_setaffinity(0, sizeof cpus, &cpus));
   own_thread = new ScheduledThread;
   schedule = new ThreadSchedule{{own_thread}, storage::SplitMix(seed), storage::SplitMix(~seed)};
+  start_memory_epoll();
 }
 
 protocol::Instant virtual_now() {
@@ -190,6 +211,23 @@ bool poll_until(const std::function<bool()>& condition, std::chrono::nanoseconds
   return true;
 }
 
+void call_after(std::chrono::nanoseconds delay, std::function<void()> function) {
+  schedule->calls.emplace(schedule->now_ns + delay.count(), std::move(function));
+}
+
+void start_thread_in(ThreadGroup& group, std::function<void()> function) {
+  ThreadGroup* const own = std::exchange(own_thread->group, &group);
+  std::thread(std::move(function)).detach();
+  own_thread->group = own;
+}
+
+ThreadGroup* own_thread_group() { return own_thread == nullptr ? nullptr : own_thread->group; }
+
+void kill_threads(const ThreadGroup& group) {
+  protocol::check(own_thread->group != &group, "a thread does not kill its own group");
+  std::erase_if(schedule->threads, [&](const ScheduledThread* each) { return each->group == &group; });
+}
+
 /// Replaces the function behind the standard library's random device.
 unsigned seeded_entropy(void* device) __asm__("_ZNSt13random_device9_M_getvalEv");
 unsigned seeded_entropy(void* /*device*/) {
@@ -215,6 +253,7 @@ int pthread_create(pthread_t* handle, const pthread_attr_t* attributes, void* (*
   braid::protocol::check(thread != nullptr, "there is memory for a thread");
   thread->function = function;
   thread->argument = argument;
+  thread->group = scheduled::own_thread->group;
   braid::protocol::check(real(handle, attributes, scheduled::run_scheduled, thread) == 0, "a thread starts");
   thread->handle = *handle;
   return 0;
@@ -231,13 +270,17 @@ int pthread_join(pthread_t handle, void** result) {
 }
 
 int pthread_mutex_lock(pthread_mutex_t* mutex) noexcept {
-  while (::pthread_mutex_trylock(mutex) != 0) scheduled::block_until(mutex, scheduled::kNeverNs);
+  while (::pthread_mutex_trylock(mutex) != 0) {
+    ++scheduled::schedule->mutex_waiter_count;
+    scheduled::block_until(mutex, scheduled::kNeverNs);
+    --scheduled::schedule->mutex_waiter_count;
+  }
   return 0;
 }
 
 int pthread_mutex_unlock(pthread_mutex_t* mutex) noexcept {
   static auto* const real = scheduled::from_c_library<int(pthread_mutex_t*)>("pthread_mutex_unlock");
-  scheduled::wake_threads(mutex);
+  if (scheduled::schedule != nullptr && scheduled::schedule->mutex_waiter_count > 0) scheduled::wake_threads(mutex);
   return real(mutex);
 }
 
@@ -281,31 +324,9 @@ int clock_gettime(clockid_t clock, timespec* time) noexcept {
   static auto* const real = scheduled::from_c_library<int(clockid_t, timespec*)>("clock_gettime");
   if (scheduled::own_thread == nullptr) return real(clock, time);
   const std::int64_t ns = scheduled::virtual_now().time_since_epoch().count() +
-                          (clock == CLOCK_REALTIME ? scheduled::schedule->wall_offset_ns : 0);
+                          (clock == CLOCK_REALTIME ? scheduled::own_wall_offset_ns() : 0);
   *time = {ns / scheduled::kSecondNs, ns % scheduled::kSecondNs};
   return 0;
-}
-
-/// Without a timer descriptor, Asio passes its next deadline to epoll_wait().
-int timerfd_create(clockid_t /*clock*/, int /*flags*/) noexcept {
-  errno = ENOSYS;
-  return -1;
-}
-
-/// There are no sockets, so only epoll_ctl(), by which Asio interrupts a loop, can make a descriptor ready.
-int epoll_wait(int epoll, epoll_event* events, int count, int timeout_ms) {
-  const std::int64_t deadline_ns =
-      timeout_ms < 0 ? scheduled::kNeverNs : scheduled::schedule->now_ns + std::int64_t{timeout_ms} * 1'000'000;
-  while (true) {
-    const int ready = ::epoll_pwait(epoll, events, count, 0, nullptr);
-    if (ready != 0 || timeout_ms == 0 || !scheduled::block_until(&scheduled::kEpollChannel, deadline_ns)) return ready;
-  }
-}
-
-int epoll_ctl(int epoll, int operation, int descriptor, epoll_event* event) noexcept {
-  static auto* const real = scheduled::from_c_library<int(int, int, int, epoll_event*)>("epoll_ctl");
-  scheduled::wake_threads(&scheduled::kEpollChannel);
-  return real(epoll, operation, descriptor, event);
 }
 
 }  // extern "C"

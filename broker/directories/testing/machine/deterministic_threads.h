@@ -8,10 +8,16 @@
 #include "protocol/base/clock.h"
 
 /// Makes a multi-threaded program deterministic. A program that links this file has its own versions of the C library's
-/// functions for threads, clocks and epoll. Only one of its threads runs at a time, until it blocks, and a seeded
+/// functions for threads and clocks. Only one of its threads runs at a time, until it blocks, and a seeded
 /// generator chooses the next. Time is virtual, and jumps to the next deadline when all threads are blocked. Test code
 /// in such a program therefore needs no locks.
 namespace braid::broker {
+
+/// The threads of one simulated process. A new thread joins the group of its creator.
+struct ThreadGroup {
+  bool is_paused = false;
+  std::chrono::nanoseconds clock_error{0};  // of the wall clock that the C library shows to these threads
+};
 
 /// Seeds the scheduler and the source of random ids, and starts the virtual clock. The process must have one thread.
 void start_deterministic_threads(std::uint64_t seed);
@@ -31,5 +37,14 @@ bool block_on(const void* channel, std::chrono::nanoseconds timeout);
 void wake_threads(const void* channel);
 /// Polls the condition. Returns false if it did not hold within the timeout.
 bool poll_until(const std::function<bool()>& condition, std::chrono::nanoseconds timeout);
+/// Calls the function after this much virtual time, between the turns of two threads. It must not block.
+void call_after(std::chrono::nanoseconds delay, std::function<void()> function);
+
+/// Starts a detached thread. The group must outlive it, or be killed first.
+void start_thread_in(ThreadGroup& group, std::function<void()> function);
+/// Null unless the calling thread belongs to a group.
+ThreadGroup* own_thread_group();
+/// These threads never run again, so nothing on their stacks is destroyed. The caller must not be one of them.
+void kill_threads(const ThreadGroup& group);
 
 }  // namespace braid::broker

@@ -22,7 +22,9 @@ constexpr std::string_view kShardName = "/shard-0";
 struct DiskSeam {
   void enter(DiskCall call, std::string_view path) const {
     stalls.enter(disk.identity, call, path);
-    disk.delay(call == DiskCall::kSync || call == DiskCall::kSyncDirectory ? sync_latency_max : kCallLatencyMax);
+    const bool is_sync = call == DiskCall::kSync || call == DiskCall::kSyncDirectory;
+    if (is_sync && disk.sync_delay.count() > 0) pass_time(disk.sync_delay);
+    disk.delay(is_sync ? sync_latency_max : kCallLatencyMax);
   }
   void note_write(const std::string& path) const {
     if (path.starts_with(storage::kCleanerStatePath)) return;

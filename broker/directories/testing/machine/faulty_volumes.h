@@ -26,6 +26,7 @@ struct FaultyDisk {
   bool has_shard = false;
   bool mounted = true;  // otherwise the path fails with EIO, and open files keep working
   bool hung = false;
+  std::chrono::milliseconds sync_delay{0};  // added to each fsync
   // Of the writes, allocations and holes that succeeded, except those for the saved clock.
   std::uint64_t write_count = 0;
   std::string last_written_path = {};

@@ -6,6 +6,7 @@
 #include <optional>
 #include <thread>
 
+#include "broker/client/frames.h"
 #include "broker/testing/test_node.h"
 #include "protocol/base/check.h"
 
@@ -22,17 +23,24 @@ struct OwnedResponse {
 /// The bytes that a connection would send now, or nothing if it would close because a mapping was revoked.
 std::optional<protocol::Bytes> transmit(const Reply& reply);
 
+/// `bytes` is the frame without its length.
+template <class Response>
+std::unique_ptr<OwnedResponse<Response>> decode_owned(protocol::Bytes bytes, std::int16_t version) {
+  auto response = std::make_unique<OwnedResponse<Response>>();
+  response->bytes = std::move(bytes);
+  auto decoded = client::decode_response<Response>(response->bytes, version, response->arena);
+  protocol::check(decoded.has_value(), "a response decodes");
+  response->message = *std::move(decoded);
+  return response;
+}
+
 /// Null if the connection would close.
 template <class Request, class Response>
 std::unique_ptr<OwnedResponse<Response>> receive(const Reply& reply, std::int16_t version) {
   std::optional<protocol::Bytes> bytes = transmit(reply);
   if (!bytes) return nullptr;
-  auto response = std::make_unique<OwnedResponse<Response>>();
-  response->bytes = *std::move(bytes);
-  protocol::Reader in(protocol::ByteView(response->bytes)
-                          .subspan(reply_header_bytes({protocol::find_api(Request::kApiKey), version, 0})));
-  protocol::check(protocol::decode(in, version, response->arena, response->message).has_value(), "a response decodes");
-  return response;
+  bytes->erase(bytes->begin(), bytes->begin() + protocol::kFramePrefixBytes);
+  return decode_owned<Response>(*std::move(bytes), version);
 }
 
 /// A broker process: a TestNode on a thread of its own, which other threads call. For deterministic threads only.
