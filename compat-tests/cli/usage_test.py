@@ -87,7 +87,8 @@ class BadUsage(CliCase):
                              ("consume t -o -5", "--last N"), ("consume t -o s@1700000000000", "--since"), ("consume t -o :end", "--offset earliest"),
                              ("consume t --offset start", "--offset earliest"), ("consume t --offset=-5", "--last N"), ("consume t -c5", "--max-messages"),
                              ("consume t --num 5", "--max-messages"), ("consume t -J", "--format json"), ("consume t -G g", "--group"),
-                             ("produce t -z lz4", "--compression"), ("produce t -f %k", "--key-separator"), ("list -X a=b", "--command-config")):
+                             ("produce t -z lz4", "--compression"), ("produce t -f %k", "--key-separator"), ("list -X a=b", "--command-config"),
+                             ("consume t -e", "the default")):
             with self.subTest(guess):
                 self.assert_fails(f"topic {guess}", f", use {meant}", code=2)
 

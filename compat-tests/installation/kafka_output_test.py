@@ -162,7 +162,8 @@ def partition_line(topic, leader, replicas, isr):
     return f"\tTopic: {topic}\tPartition: 0\tLeader: {leader}\tReplicas: {replicas}\tIsr: {isr}\tElr: …\tLastKnownElr: …\n"
 
 
-LOST, SHORT, SINGLE, STRICT = (partition_line(*each) for each in (("lost", "none", "2", "…"), ("short", 1, "1,2", 1), ("single", 1, 1, 1), ("strict", 1, "1,2", 1)))
+LOST, SHORT, SINGLE, STRICT = (partition_line(*each) for each in (("lost", "none", "2", "…"), ("short", 1, "1,2", 1),
+                                                                  ("single", 1, 1, 1), ("strict", 1, "1,2", 1)))
 WITHOUT_BROKER_2 = (
     ("kafka-topics $B --describe --under-replicated-partitions --topic 's.*'", 0, SHORT + STRICT),
     ("kafka-topics $B --describe --unavailable-partitions", 0, LOST),

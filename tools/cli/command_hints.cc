@@ -58,8 +58,7 @@ struct OptionSynonyms {
 
 constexpr auto kOptionSynonyms = std::to_array<OptionSynonyms>({
     {"consume", "-c,--num,--count", "--max-messages N"},
-    {"consume", "-e,-C,-q,-u",
-     "no option for that; the command prints only records, and stops at the end without --follow"},
+    {"consume", "-e,-C,-q,-u", "the default: the command prints only records, and stops at the end without --follow"},
     {"consume", "-G,--group-id", "--group GROUP, with --join and --follow to become a member"},
     {"consume", "-K", "--fields key,value with --separator TEXT"},
     {"consume", "-D,-Z,-O,--meta-only,--property,--formatter-property", "--fields LIST or --format-string TEXT"},
@@ -69,7 +68,7 @@ constexpr auto kOptionSynonyms = std::to_array<OptionSynonyms>({
     {"produce", "-z,--compression-codec", "--compression CODEC"},
     {"produce", "-Z,--tombstone", "--null-marker TEXT"},
     {"produce", "-f", "--key-separator TEXT or --json to say what a line holds"},
-    {"produce", "-l,-P", "no option for that; the command reads a record from each line of standard input"},
+    {"produce", "-l,-P", "the default: the command reads a record from each line of standard input"},
     {"produce", "--property,--reader-property", "--key-separator TEXT, --null-marker TEXT or --header KEY=VALUE"},
     {"create", "--topic-config", "--config KEY=VALUE"},
     {"", "-J,--json,--output,--pretty-print", "--format json"},
