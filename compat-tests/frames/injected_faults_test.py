@@ -7,6 +7,8 @@ import time
 import unittest
 
 from harness.broker import Broker, eventually, run
+from harness.cluster import Cluster
+from harness.products import Braid
 from harness.records_on_the_wire import fetch, produce, produce_error, produce_request, record_batch, stored_batches
 from harness.schema_client import call, call_routed, first_error
 from harness.wire import Client
@@ -163,6 +165,10 @@ class Bounds(unittest.TestCase):
                              {"log.retention.ms": "7000"})
             for api in ("alter_configs", "incremental_alter_configs"):
                 self.assertIn("--dev", alter(broker.port, {"fault.f": self.FAULT}, api)["error_message"])
+
+    def test_a_broker_with_etcd_takes_none(self):
+        with Cluster(1, {"log.dirs": None}, product=Braid(arguments=("--dev",))) as cluster:
+            self.assertIn("without etcd", alter(cluster.brokers[1].port, {"fault.f": self.FAULT})["error_message"])
 
     def test_a_fault_needs_the_right_to_alter_the_configuration(self):
         with Broker({**DEV, "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}, arguments=("--dev",)) as broker:

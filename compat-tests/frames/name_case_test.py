@@ -21,6 +21,9 @@ class NameCase(unittest.TestCase):
                 admin.call("metadata", 4, topics=[{"name": "ORDERS"}], allow_auto_topic_creation=True)
                 self.assertEqual([each["name"] for each in admin.metadata(None)["topics"]], ["Orders"])
                 self.assertEqual((admin.delete("Orders"), admin.create("orders", 1)), (0, 0))
+                together = admin.call("create_topics", 5, timeout_ms=30_000,
+                                      topics=[{"name": name, "num_partitions": 1, "replication_factor": 1} for name in ("Stock", "stock")])
+                self.assertEqual(sorted(each["error_code"] for each in together["topics"]), [0, INVALID_TOPIC])
 
     def test_both_are_accepted_elsewhere(self):
         with Broker(arguments=["--layout", "log-per-partition"]) as broker:
