@@ -23,9 +23,9 @@ def directories_of(broker: ClusterBroker) -> tuple[pathlib.Path, pathlib.Path]:
 
 
 class OverlappingFaults:
-    """`machines` is empty under a sanitizer, which allows no preloaded library."""
+    """`machines` is empty under a sanitizer, which allows no preloaded library. Without a `run`, there is no bucket."""
 
-    def __init__(self, cluster: Cluster, machines: Mapping[int, Faults], run: ClusterRun, seed: int, await_health: Callable[[], None]) -> None:
+    def __init__(self, cluster: Cluster, machines: Mapping[int, Faults], run: ClusterRun | None, seed: int, await_health: Callable[[], None]) -> None:
         self.counts: collections.Counter[str] = collections.Counter()
         self._cluster, self._machines, self._run, self._chance, self._await_health = cluster, machines, run, random.Random(seed), await_health
         self._until_repair = contextlib.ExitStack()
@@ -34,20 +34,20 @@ class OverlappingFaults:
         self._all = disks + [fault for fault in FAULTS if fault.name != "etcd loses its leader"]  # it has one member here
         self._opening = [*disks, FAULTS[0]]  # so that a short run has them all
 
-    def inject(self, number: int, kill_source: Callable[[], None]) -> None:
+    def inject(self, number: int, kill_source: Callable[[], None] | None = None) -> None:
         """One round, after which everything is repaired. Brokers restart while the bucket and the clock are still wrong."""
         first = self._opening[number] if number < len(self._opening) else self._chance.choice(self._all)
         second = self._chance.choice([fault for fault in self._all if not fault.needs_healthy_cluster and fault is not first])
         with contextlib.ExitStack() as surroundings:
             if self._machines and self._chance.random() < 0.3:
                 surroundings.enter_context(self._wrong_clock())
-            if self._chance.random() < 0.3 or number == len(self._opening) - 1:
-                surroundings.enter_context(self._bucket_outage())
+            if self._run and (self._chance.random() < 0.3 or number == len(self._opening) - 1):
+                surroundings.enter_context(self._bucket_outage(self._run))
             with self._until_repair:
                 for fault in (first, second)[:self._chance.randint(1, 2)]:
                     fault.inject(self._cluster, self._victim_of(fault.name))
                     self._hold()
-                if number % 3 == 1:
+                if kill_source and number % 3 == 1:
                     self._announce("kill -9 of the mirror's source")
                     kill_source()
             repair(self._cluster)
@@ -59,7 +59,8 @@ class OverlappingFaults:
 
     def _announce(self, name: str, detail: str = "") -> None:
         self.counts[name] += 1
-        self._run.site.note(f"fault: {name}{detail}")
+        if self._run:
+            self._run.site.note(f"fault: {name}{detail}")
         print(f"  {name}{detail}", flush=True)
 
     def _hold(self) -> None:
@@ -69,18 +70,22 @@ class OverlappingFaults:
     def _wrong_clock(self) -> Iterator[None]:
         """It jumps back and later forward. It is never ahead, because scheduled records must not arrive early by the test's clock."""
         machine = self._machines[self._victim_of("wrong clock").id]
-        self._run.site.set_clock_error(CLOCK_SECONDS_MAX)
+        self._allow_clock_error(CLOCK_SECONDS_MAX)
         machine.begin("clock-seconds", -self._chance.randint(2, CLOCK_SECONDS_MAX))
         try:
             yield
         finally:
             machine.end("clock-seconds")
-            self._run.site.set_clock_error(0)
+            self._allow_clock_error(0)
+
+    def _allow_clock_error(self, seconds: int) -> None:
+        if self._run:
+            self._run.site.set_clock_error(seconds)
 
     @contextlib.contextmanager
-    def _bucket_outage(self) -> Iterator[None]:
-        bucket = self._run.site.bucket
-        with self._run.bucket_lock:
+    def _bucket_outage(self, run: ClusterRun) -> Iterator[None]:
+        bucket = run.site.bucket
+        with run.bucket_lock:
             self._announce("bucket outage")
             away = bucket.rename(bucket.with_name("away"))
             try:
