@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <map>
 #include <set>
@@ -23,7 +24,21 @@ constexpr std::chrono::hours kClockAheadError{30};
 /// With an hour or more, a broker would reject the clients' timestamps.
 constexpr std::chrono::seconds kClockBehindError{-40};
 constexpr std::chrono::seconds kTimeForFailover{5};
+/// The failovers around the days of an absence, and the time since the broker last saved its clock.
+constexpr std::chrono::hours kAbsenceOverheadMax{1};
 constexpr int kPartitionsPerReassignment = 3;
+
+/// Only such a broker can tell one that returns that the cluster has had no gap.
+bool has_broker_that_keeps_running(const FaultPlan& plan, std::int32_t broker_count) {
+  using enum ClusterFaultKind;
+  constexpr std::array kStops = {kEmptiedDisk, kCleanStop, kKill, kPowerLoss, kLongAbsence};
+  std::set<HostId> stopped;
+  for (const ClusterFault& fault : plan.faults) {
+    if (fault.kind == kClusterCrash) return false;
+    if (std::ranges::count(kStops, fault.kind) > 0) stopped.insert(fault.broker);
+  }
+  return std::ssize(stopped) < broker_count;
+}
 
 }  // namespace
 
@@ -59,7 +74,11 @@ void ClusterFaults::inject() {
     apply_faults_at(time);
     cluster_.progress.set_pause_max(promised_pause_max(cluster_.scenario, plan_, time));
   }
-  if (plan_.faults.front().kind == ClusterFaultKind::kLongOutage) cluster_.calendar.prolong_downtime();
+  // A broker's downtime lasts until its own start, which may be as late as now.
+  const ClusterFaultKind first = plan_.faults.front().kind;
+  if (first == ClusterFaultKind::kLongOutage) cluster_.calendar.tolerate_gap(changes.rbegin()->count());
+  if (first == ClusterFaultKind::kLongAbsence && !has_broker_that_keeps_running(plan_, cluster_.scenario.broker_count))
+    cluster_.calendar.tolerate_gap((kLongFaultDuration + kAbsenceOverheadMax + *changes.rbegin()).count());
   cluster_.calendar.broker_serves();
 }
 

@@ -42,8 +42,6 @@ void Calendar::skip(std::int64_t duration_ms) {
     gaps_.push_back({duration_ms, uptime_ms(), started_at_ms_ ? 0 : uptime_ms() - saved_at_uptime_ms_});
 }
 
-void Calendar::prolong_downtime() { gaps_.back().unsaved_ms += uptime_ms() - gaps_.back().at_uptime_ms; }
-
 void Calendar::set_ahead(std::int64_t duration_ms) {
   error_ms_ = duration_ms;
   skip(duration_ms);

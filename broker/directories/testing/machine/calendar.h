@@ -25,8 +25,8 @@ class Calendar {
 
   /// This time really passes: as downtime, or as a suspension of the running broker's machine.
   void skip(std::int64_t duration_ms);
-  /// The brokers of a cluster start one by one, so the last downtime has lasted until now for some of them.
-  void prolong_downtime();
+  /// Some brokers of a cluster may leave this much more time out of the ages, until their wait is over.
+  void tolerate_gap(std::int64_t duration_ms) { gaps_.push_back({0, uptime_ms(), duration_ms}); }
   /// Only the broker's clock moves forward, until correct().
   void set_ahead(std::int64_t duration_ms);
   void correct();
