@@ -5,7 +5,6 @@
 
 #include "broker/testing/test_node.h"
 #include "broker/testing/test_requests.h"
-#include "protocol/messages/10_find_coordinator.h"
 
 namespace braid::broker {
 
@@ -25,14 +24,7 @@ class GroupNode : public TestNode {
   explicit GroupNode(const Settings& settings = kQuick, storage::LogStore* store = nullptr)
       : TestNode(settings, store) {}
 
-  ErrorCode find_coordinator() {
-    FindCoordinatorRequest request;
-    const std::string_view key = "g";
-    request.coordinator_keys = {&key, 1};
-    const ErrorCode error = ask<FindCoordinatorResponse>(request, 4).coordinators[0].error_code;
-    wait_until_loaded();
-    return error;
-  }
+  ErrorCode find_coordinator();
   void wait_until_loaded() {
     run_until([&] { return node().groups.environment().image() != nullptr; });  // the coordinator has started
     run_until(

@@ -4,7 +4,6 @@
 #include <string_view>
 
 #include "broker/testing/test_groups.h"
-#include "protocol/messages/08_offset_commit.h"
 
 /// Offset commits to a TestNode.
 namespace braid::broker {
@@ -20,27 +19,6 @@ struct Committing {
   Membership as{};
 };
 
-inline ErrorCode commit(TestNode& node, std::int64_t offset, const Committing& how = {}) {
-  OffsetCommitRequest::Partition partition;
-  partition.partition_index = how.partition;
-  partition.committed_offset = offset;
-  if (how.version >= 6) partition.committed_leader_epoch = 0;
-  partition.committed_metadata = how.metadata;
-  OffsetCommitRequest::Topic topic;
-  if (how.version >= 10) {
-    topic.topic_id = how.id;
-  } else {
-    topic.name = how.topic;
-  }
-  topic.partitions = {&partition, 1};
-  OffsetCommitRequest request;
-  request.group_id = how.group;
-  request.generation_id_or_member_epoch = how.as.generation;
-  request.member_id = how.as.id;
-  if (how.version <= 4) request.retention_time_ms = how.retention_time_ms;
-  request.topics = {&topic, 1};
-  const auto response = node.ask<OffsetCommitResponse>(request, how.version);
-  return response.topics[0].partitions[0].error_code;
-}
+ErrorCode commit(TestNode& node, std::int64_t offset, const Committing& how = {});
 
 }  // namespace braid::broker

@@ -10,7 +10,6 @@
 #include "broker/testing/test_node.h"
 #include "broker/testing/test_requests.h"
 #include "protocol/messages/09_offset_fetch.h"
-#include "protocol/messages/10_find_coordinator.h"
 #include "protocol/messages/11_join_group.h"
 #include "protocol/messages/12_heartbeat.h"
 #include "protocol/messages/13_leave_group.h"

@@ -10,6 +10,7 @@
 #include "broker/testing/narrow_store.h"
 #include "broker/testing/test_commits.h"
 #include "broker/testing/test_groups.h"
+#include "protocol/messages/10_find_coordinator.h"
 #include "protocol/messages/16_list_groups.h"
 #include "protocol/messages/47_offset_delete.h"
 

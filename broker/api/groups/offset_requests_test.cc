@@ -13,6 +13,7 @@
 #include "broker/testing/narrow_store.h"
 #include "broker/testing/test_commits.h"
 #include "broker/testing/test_groups.h"
+#include "protocol/messages/08_offset_commit.h"
 #include "protocol/messages/16_list_groups.h"
 #include "protocol/messages/19_create_topics.h"
 #include "protocol/messages/21_delete_records.h"

@@ -15,6 +15,7 @@
 #include "broker/testing/memory_volumes.h"
 #include "broker/testing/test_commits.h"
 #include "broker/testing/test_groups.h"
+#include "protocol/messages/10_find_coordinator.h"
 #include "protocol/messages/21_delete_records.h"
 #include "protocol/messages/44_incremental_alter_configs.h"
 #include "storage/testing/random_seed.h"
