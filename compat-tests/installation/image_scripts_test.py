@@ -55,6 +55,11 @@ class ScriptTest(unittest.TestCase):
 
 
 class EntryScript(ScriptTest):
+    def test_a_refused_argument_has_its_control_characters_escaped(self):
+        for locale in ("C", "C.UTF-8"):
+            for escape, shown in ((r"\e[31m", r"\E[31m"), (r"\xc2\x9b", r"\302\233"), (r"\xc3\xa9", "\u00e9")):
+                self.assertIn(f"--x{shown}", self.shell(f"kafka-topics --list $'--x{escape}'", 2, LC_ALL=locale))
+
     def test_variables_become_keys(self):
         scram = "KAFKA_LISTENER_NAME_A_SCRAM-SHA-256_SASL_JAAS_CONFIG"
         for variables, key, value in (
