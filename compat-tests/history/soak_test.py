@@ -96,10 +96,12 @@ def listed(counts):
     return ", ".join(f"{count} {name.replace('_', ' ')}" for name, count in sorted(counts.items()) if count) or "none"
 
 
-def are_quiet_topics_in_sync(port):
-    """Each has one partition, with a leader and three replicas in its ISR."""
+def count_lagging_quiet_topics(port):
+    """Each should have one partition, with a leader and three replicas in its ISR."""
+    if not quiet_topics.COUNT:
+        return 0
     with Client(port) as client:
-        return len(QUIET_TOPIC_IN_SYNC.findall(all_metadata(client))) == quiet_topics.COUNT
+        return quiet_topics.COUNT - len(QUIET_TOPIC_IN_SYNC.findall(all_metadata(client)))
 
 
 class Soak(unittest.TestCase):
@@ -142,13 +144,13 @@ class Soak(unittest.TestCase):
         def is_in_sync(port):
             time.sleep(0.1)
             try:
-                topics = Admin(port).metadata(None)["topics"]
-                if quiet_topics.COUNT and not are_quiet_topics_in_sync(port):
-                    return False
+                topics, quiet_count = Admin(port).metadata(None)["topics"], count_lagging_quiet_topics(port)
             except (OSError, AssertionError):
                 return False  # a broker with a bad disk closes its connections
             lagging[:] = [(topic["name"], each) for topic in topics for each in topic["partitions"]
                           if len(each["isr_nodes"]) != (len(each["replica_nodes"]) if topic["name"].startswith(CLUSTER_ID) else 3) or each["leader_id"] <= 0]
+            if quiet_count:
+                lagging.insert(0, f"{quiet_count} quiet topics on port {port}")
             return not lagging
 
         try:
