@@ -1,7 +1,7 @@
 """State that outlives a topic or its records, or that is lost with them."""
 
 from braid_compat.protocol.errors import CODES, codes_in
-from faults.edits import answer_produce, batches, edit, having, partitions, put, withhold_errors
+from faults.edits import acknowledge, answer_produce, batches, edit, having, partitions, put, withhold_errors
 from faults.table import fault
 from proxied_call import Call
 
@@ -101,6 +101,15 @@ def moves_a_session_past_deleted_records(call: Call) -> None:
         call.memory["start"] = max(each["low_watermark"] for each in having(call.response, "low_watermark"))
     elif call.request.get("session_id"):
         edit(call.request, "fetch_offset", lambda offset: max(offset, call.memory.get("start", 0)))
+
+
+@fault("behind deleted records", "offset_commit delete_records", "A consumer fails when it commits records that were deleted while it processed them.")
+def refuses_commits_before_the_log_start(call: Call) -> None:
+    if call.api == "delete_records":
+        call.memory["start"] = max(each["low_watermark"] for each in having(call.response, "low_watermark"))
+    elif any(each["committed_offset"] < call.memory.get("start", 0) for each in having(call.request, "committed_offset")):
+        acknowledge(call)
+        edit(call.response, "partitions", lambda entries: [{**each, "error_code": CODES["OFFSET_OUT_OF_RANGE"]} for each in entries])
 
 
 @fault("emptied partition", "fetch", "A consumer of a partition whose records are all deleted has a negative lag.")

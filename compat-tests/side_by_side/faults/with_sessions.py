@@ -90,3 +90,12 @@ def counts_the_records_of_forgotten_partitions(call: Call) -> None:
 def answers_a_full_fetch_in_a_session_incrementally(call: Call) -> None:
     if call.request.get("session_id") and call.request["session_epoch"] == 0:
         edit(call.response, "partitions", lambda entries: [each for each in entries if each["records"]])
+
+
+@fault("wakes all its consumers", "fetch", "If two groups read a partition, one gets its records only after fetch.max.wait.ms.")
+def wakes_only_the_last_fetch_of_a_partition(call: Call) -> None:
+    named = [(topic, each["partition"]) for topic, each in partitions(call.request["topics"])]
+    deadline = time.monotonic() + call.request["max_wait_ms"] / 1000
+    call.memory |= dict.fromkeys(named, call.number)
+    if call.response and any(call.memory[each] != call.number for each in named):
+        time.sleep(max(deadline - time.monotonic(), 0))

@@ -72,7 +72,7 @@ def times(context: Context) -> None:
 
 
 @CONSUMING.scenario("a consumer behind deleted records can reset its position",
-                    "After DeleteRecords, a consumer that is behind hangs, gets deleted records, or loses its committed offset.", APIS)
+                    "After DeleteRecords, a consumer that is behind hangs, gets deleted records, loses its committed offset, or cannot commit.", APIS)
 def lagging_consumer(context: Context) -> None:
     (partition, written), group = filled_partition(context), new_group_id(context)
     commit(context, group, {partition: 2})
@@ -85,6 +85,8 @@ def lagging_consumer(context: Context) -> None:
         consumer.expect_error(partition, "OFFSET_OUT_OF_RANGE")
     consumer.close()
     expect_committed(context, group, {partition: 2})
+    commit(context, group, {partition: 4})  # it had fetched these records before they were deleted
+    expect_committed(context, group, {partition: 4})
     for _ in context.every_version("fetch", "list_offsets"):
         context.expect_error(context.call("fetch", **fetch_body({partition: 5})), "OFFSET_OUT_OF_RANGE")
         for committed in (False, True):

@@ -116,6 +116,29 @@ def woken_session(context: Context) -> None:
         positions = consumer.positions
 
 
+@CONSUMING.scenario("a record wakes all its consumers", "If several groups read a partition, some get its records only after fetch.max.wait.ms.")
+def several_waiters(context: Context) -> None:
+    partition, end = (create_topic(context), 0), 0
+    written: list[Record] = []
+
+    def wake(consumers: list[SessionConsumer]) -> list[Record]:
+        """Writes a record once all these consumers are waiting."""
+        if consumers:
+            expect_woken(context, consumers[0], partition, functools.partial(wake, consumers[1:]))
+        else:
+            written[:] = write(context, partition, some_records(1))
+        return written
+
+    for asks_for_sessions in (True, False):
+        consumers = [SessionConsumer(context, {partition: end}, asks_for_sessions) for _ in range(2)]
+        for number, consumer in enumerate(consumers):
+            consumer.connection = f"consumer {number}"
+            consumer.expect({})
+        end += len(wake(consumers))
+        for consumer in consumers:
+            consumer.close()
+
+
 @CONSUMING.scenario("min_bytes counts all partitions and batches", "With fetch.min.bytes, a busy consumer waits for fetch.max.wait.ms in every request.")
 def min_bytes(context: Context) -> None:
     partitions, wait_ms = create_neighbors(context)[:2], context.timeout_ms * 2 // 3
