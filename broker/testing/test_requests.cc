@@ -2,9 +2,9 @@
 
 #include <array>
 
+#include "broker/testing/test_fetches.h"
 #include "protocol/base/check.h"
 #include "protocol/messages/00_produce.h"
-#include "protocol/messages/01_fetch.h"
 #include "protocol/messages/19_create_topics.h"
 #include "protocol/messages/20_delete_topics.h"
 #include "protocol/testing/test_batches.h"
@@ -145,18 +145,11 @@ Produced produce(TestNode& node, const std::optional<protocol::ByteView>& record
 
 protocol::Bytes stored(TestNode& node, const std::string& topic, std::int16_t version) {
   constexpr std::int32_t kEnough = 1 << 24;
-  protocol::FetchRequest::FetchPartition partition;
-  partition.partition_max_bytes = kEnough;
-  protocol::FetchRequest::FetchTopic asked;
-  asked.topic = topic;
-  asked.partitions = {&partition, 1};
-  protocol::FetchRequest request;
-  request.max_bytes = kEnough;
-  request.topics = {&asked, 1};
-  const auto response = node.ask<protocol::FetchResponse>(request, version);
-  const auto& told = response.responses[0].partitions[0];
-  protocol::check(told.error_code == protocol::ErrorCode::kNone && told.records, "the partition is read");
-  return {told.records->begin(), told.records->end()};
+  const Asking asking{
+      .partitions = {{.bytes_max = kEnough, .topic = topic}}, .version = version, .bytes_min = 0, .bytes_max = kEnough};
+  const Told told = fetch(node, asking).partitions.at(0);
+  protocol::check(told.error == protocol::ErrorCode::kNone && !told.null_records, "the partition is read");
+  return told.records;
 }
 
 }  // namespace braid::broker

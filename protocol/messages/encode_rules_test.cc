@@ -7,10 +7,9 @@
 
 #include "protocol/base/hex.h"
 #include "protocol/base/limits.h"
-#include "protocol/messages/00_produce.h"
 #include "protocol/messages/01_fetch.h"
 #include "protocol/messages/02_list_offsets.h"
-#include "protocol/messages/03_metadata.h"
+#include "protocol/messages/09_offset_fetch.h"
 #include "protocol/messages/12_heartbeat.h"
 #include "protocol/messages/15_describe_groups.h"
 #include "protocol/messages/encoded.h"
@@ -46,12 +45,12 @@ TEST(AbsentField, WithItsDefaultIsSkipped) {
 }
 
 TEST(AbsentField, WhenIgnorableIsSkippedWithAnyValue) {
-  const ProduceResponse::PartitionProduceResponse partition{.log_start_offset = 5, .error_message = "no"};
-  const ProduceResponse::PartitionProduceResponse without{};
-  const auto response_of = [](const auto& topic) { return ProduceResponse{.responses = std::span(&topic, 1)}; };
-  const ProduceResponse::TopicProduceResponse topic{.name = "t", .partition_responses = std::span(&partition, 1)};
-  const ProduceResponse::TopicProduceResponse topic_without{.name = "t", .partition_responses = std::span(&without, 1)};
-  expect_faults(response_of(topic), 3, 0, to_hex(encode_to_bytes(response_of(topic_without), 3)));
+  const FetchRequest::FetchPartition partition{.log_start_offset = 5};
+  const FetchRequest::FetchPartition without{};
+  const FetchRequest::FetchTopic topic{.topic = "t", .partitions = std::span(&partition, 1)};
+  const FetchRequest::FetchTopic topic_without{.topic = "t", .partitions = std::span(&without, 1)};
+  expect_faults(FetchRequest{.topics = std::span(&topic, 1), .rack_id = "r"}, 4, 0,
+                to_hex(encode_to_bytes(FetchRequest{.topics = std::span(&topic_without, 1)}, 4)));
 }
 
 TEST(AbsentField, WithAnotherValueIsAFault) {
@@ -88,8 +87,8 @@ TEST(AbsentStruct, WithAnotherValueIsAFault) {
 }
 
 TEST(NullThatTheVersionLacks, IsAFaultAndBecomesEmpty) {
-  expect_faults(MetadataRequest{.topics = std::nullopt}, 0, 1, "00000000");
-  expect_faults(MetadataRequest{.topics = std::nullopt}, 1, 0, "ffffffff");
+  expect_faults(OffsetFetchRequest{.topics = std::nullopt}, 1, 1, "000000000000");
+  expect_faults(OffsetFetchRequest{.topics = std::nullopt}, 2, 0, "0000ffffffff");
 }
 
 TEST(StringAboveTheWiresLimit, IsAFaultAndCut) {

@@ -12,13 +12,11 @@
 #include "broker/testing/manual_replication.h"
 #include "broker/testing/narrow_store.h"
 #include "broker/testing/test_requests.h"
-#include "protocol/messages/00_produce.h"
 
 namespace braid::broker::deposed_leader_test {
 namespace {
 
 using protocol::ErrorCode;
-using protocol::ProduceRequest;
 
 constexpr std::int16_t kVersion = 9;
 constexpr std::int16_t kAcksAll = -1;
@@ -50,10 +48,8 @@ class DeposedLeader : public testing::Test {
 
   std::uint64_t send(std::int16_t acks, std::int32_t index = 0) {
     const protocol::Bytes batch = batch_of_values({"a"});
-    const ProduceRequest::PartitionProduceData data{.index = index, .records = protocol::ByteView(batch)};
-    const ProduceRequest::TopicProduceData topic{.name = "t", .partition_data = {&data, 1}};
-    const std::uint64_t request =
-        node_.send(frame_of(ProduceRequest{.acks = acks, .timeout_ms = 600'000, .topic_data = {&topic, 1}}, kVersion));
+    const std::uint64_t request = node_.send(
+        produce_frame(batch, {.partition = index, .version = kVersion, .acks = acks, .timeout_ms = 600'000}));
     run_ready_jobs(node_);
     return request;
   }
@@ -63,11 +59,8 @@ class DeposedLeader : public testing::Test {
     const std::optional<Completion> completion = node_.take_answer(request);
     if (!completion) return std::nullopt;
     const protocol::Bytes bytes = joined(std::get<Reply>(*completion));
-    protocol::Reader in(protocol::ByteView(bytes).subspan(reply_header_bytes({protocol::find_api(0), kVersion, 0})));
-    protocol::Arena arena;
-    protocol::ProduceResponse response;
-    EXPECT_TRUE(protocol::decode(in, kVersion, arena, response).has_value());
-    return response.responses[0].partition_responses[0].error_code;
+    const std::size_t header_bytes = reply_header_bytes({protocol::find_api(0), kVersion, 0});
+    return decode_produced(protocol::ByteView(bytes).subspan(header_bytes), kVersion).error;
   }
 
   NarrowStore store_;

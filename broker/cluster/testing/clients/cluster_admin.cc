@@ -4,6 +4,7 @@
 
 #include <span>
 
+#include "protocol/messages/03_metadata.h"
 #include "protocol/messages/19_create_topics.h"
 #include "protocol/messages/43_elect_leaders.h"
 #include "protocol/messages/45_alter_partition_reassignments.h"

@@ -4,6 +4,8 @@
 #include <string>
 #include <tuple>
 
+#include "protocol/messages/03_metadata.h"
+
 namespace braid::broker {
 namespace {
 
@@ -92,24 +94,23 @@ void NetworkClient::refresh_if_needed() {
   const std::optional<HostId> broker = least_loaded_broker();
   if (!broker || !is_ready(*broker)) return;
   is_refreshing_ = true;
-  const auto take = [this](Owned<protocol::MetadataResponse> response) {
+  const auto take_metadata = [this](const protocol::MetadataResponse& response) {
+    needs_refresh_ = false;
+    listed_brokers_.clear();
+    for (const auto& broker : response.brokers) listed_brokers_.push_back(broker.node_id.value);
+    for (const auto& topic : response.topics) {
+      for (const auto& each : topic.partitions) {
+        const NamedPartition partition{std::string(topic.name.value_or("")), each.partition_index};
+        if (learn_leader(partition, {each.leader_id.value, each.leader_epoch})) refreshes_.reset();
+      }
+    }
+  };
+  const auto take = [this, take_metadata](Owned<protocol::MetadataResponse> response) {
     is_refreshing_ = false;
     if (response != nullptr && !response->message.brokers.empty()) take_metadata(response->message);
     refresh_at_ = virtual_now() + refreshes_.next();
   };
   send<protocol::MetadataResponse>(*broker, protocol::MetadataRequest{std::nullopt}, kClientMetadataVersion, take);
-}
-
-void NetworkClient::take_metadata(const protocol::MetadataResponse& response) {
-  needs_refresh_ = false;
-  listed_brokers_.clear();
-  for (const auto& broker : response.brokers) listed_brokers_.push_back(broker.node_id.value);
-  for (const auto& topic : response.topics) {
-    for (const auto& each : topic.partitions) {
-      const NamedPartition partition{std::string(topic.name.value_or("")), each.partition_index};
-      if (learn_leader(partition, {each.leader_id.value, each.leader_epoch})) refreshes_.reset();
-    }
-  }
 }
 
 }  // namespace braid::broker

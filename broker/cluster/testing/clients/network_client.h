@@ -12,7 +12,6 @@
 #include "broker/cluster/testing/clients/client_connection.h"
 #include "broker/cluster/testing/clients/client_context.h"
 #include "broker/directories/testing/machine/simulated_broker.h"
-#include "protocol/messages/03_metadata.h"
 
 namespace braid::broker {
 
@@ -79,7 +78,6 @@ class NetworkClient {
   bool await_ready(HostId broker);
   bool advance_connections();
   void refresh_if_needed();
-  void take_metadata(const protocol::MetadataResponse& response);
 
   const ClientContext context_;
   std::map<HostId, ClientConnection> connections_;

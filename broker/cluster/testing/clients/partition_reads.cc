@@ -2,7 +2,8 @@
 
 #include <algorithm>
 
-#include "broker/directories/testing/clients/simulated_consumer.h"
+#include "broker/directories/testing/clients/served_batches.h"
+#include "protocol/messages/01_fetch.h"
 #include "protocol/messages/02_list_offsets.h"
 
 namespace braid::broker {

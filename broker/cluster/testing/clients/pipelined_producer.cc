@@ -7,6 +7,7 @@
 
 #include "broker/directories/testing/clients/simulated_producer.h"
 #include "broker/directories/testing/machine/journal.h"
+#include "protocol/messages/00_produce.h"
 
 namespace braid::broker {
 namespace {
@@ -96,14 +97,18 @@ void PipelinedProducer::send(HostId broker, const Batches& batches) {
   const auto timeout_ms = static_cast<std::int32_t>(client_.context().timeouts.request.count());
   const auto take = [this, batches](NetworkClient::Owned<protocol::ProduceResponse> response) {
     const ProducedPartition lost{.error_code = protocol::ErrorCode::kNetworkException};
-    for (std::size_t i = 0; i < batches.size(); ++i)
-      complete(batches[i], response == nullptr ? lost : response->message.responses[0].partition_responses[i]);
+    for (std::size_t i = 0; i < batches.size(); ++i) {
+      const ProducedPartition& result =
+          response == nullptr ? lost : response->message.responses[0].partition_responses[i];
+      const KnownLeader leader{result.current_leader.leader_id.value, result.current_leader.leader_epoch};
+      complete(batches[i], {result.error_code, result.base_offset, leader});
+    }
   };
   client_.send<protocol::ProduceResponse>(
       broker, ProduceRequest{session_.transactional_id, -1, timeout_ms, {&topic, 1}}, session_.produce_version, take);
 }
 
-void PipelinedProducer::complete(const std::shared_ptr<Batch>& batch, const ProducedPartition& result) {
+void PipelinedProducer::complete(const std::shared_ptr<Batch>& batch, const BatchResult& result) {
   using enum protocol::ErrorCode;
   Queue& queue = queues_[batch->partition.index];
   batch->is_in_flight = false;
@@ -121,8 +126,7 @@ void PipelinedProducer::complete(const std::shared_ptr<Batch>& batch, const Prod
                             batch_label(batch->partition, batch->serial), batch->sequence, batch->leader_epoch,
                             protocol::name(result.error_code)));
   if (means_stale_metadata(result.error_code)) client_.request_refresh();
-  if (result.current_leader.leader_id.value >= 0)
-    client_.learn_leader(batch->partition, {result.current_leader.leader_id.value, result.current_leader.leader_epoch});
+  if (result.current_leader.broker >= 0) client_.learn_leader(batch->partition, result.current_leader);
   // The Java producer assumes that an earlier batch has failed, unless this one is the next in sequence.
   const bool follows_a_failure =
       result.error_code == kOutOfOrderSequenceNumber && batch->sequence != queue.acknowledged_end;

@@ -11,7 +11,8 @@
 #include <vector>
 
 #include "broker/cluster/testing/clients/network_client.h"
-#include "protocol/messages/00_produce.h"
+#include "protocol/messages/entity.h"
+#include "protocol/messages/error_code.h"
 
 namespace braid::broker {
 
@@ -56,6 +57,11 @@ class PipelinedProducer {
     Backoff retries{kClientBackoffMin, kClientBackoffMax};
   };
   using Batches = std::vector<std::shared_ptr<Batch>>;
+  struct BatchResult {
+    protocol::ErrorCode error_code = protocol::ErrorCode::kNone;
+    std::int64_t base_offset = -1;
+    KnownLeader current_leader;
+  };
   struct Queue {
     std::deque<std::shared_ptr<Batch>> batches;  // not acknowledged yet, by sequence
     std::int32_t next_sequence = 0;
@@ -65,7 +71,7 @@ class PipelinedProducer {
   static std::shared_ptr<Batch> next_to_send(const Queue& queue, KnownLeader leader);
   bool send_round();
   void send(HostId broker, const Batches& batches);
-  void complete(const std::shared_ptr<Batch>& batch, const protocol::ProduceResponse::PartitionProduceResponse& result);
+  void complete(const std::shared_ptr<Batch>& batch, const BatchResult& result);
 
   NetworkClient& client_;
   const std::string topic_;

@@ -8,8 +8,10 @@
 #include <utility>
 #include <vector>
 
+#include "broker/directories/testing/clients/served_batches.h"
 #include "broker/directories/testing/machine/deterministic_threads.h"
 #include "broker/directories/testing/machine/journal.h"
+#include "protocol/messages/01_fetch.h"
 #include "protocol/messages/02_list_offsets.h"
 #include "protocol/records/control_batch.h"
 

@@ -9,7 +9,6 @@
 
 #include "broker/directories/testing/clients/history.h"
 #include "broker/directories/testing/machine/simulated_broker.h"
-#include "protocol/messages/01_fetch.h"
 
 namespace braid::broker {
 
@@ -18,10 +17,6 @@ struct PartitionOffsets {
   std::int64_t stable = 0;
   std::int64_t end = 0;
 };
-
-/// Adds the batches of a response as a read_committed consumer sees them. Returns the offset after them, or -1.
-std::int64_t add_served(const protocol::FetchResponse::PartitionData& response, const NamedPartition& partition,
-                        ServedPartition& served);
 
 /// Fetches, and reports every response that holds anything but its partition's batches. For deterministic threads only.
 class SimulatedConsumer {
