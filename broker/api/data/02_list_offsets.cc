@@ -33,6 +33,7 @@
 #include "broker/partition/read/tier_status.h"
 #include "broker/partition/read/time_lookup.h"
 #include "broker/partition/read/visibility.h"
+#include "broker/runtime/pacer.h"
 #include "broker/runtime/request_hash.h"
 #include "broker/runtime/together.h"
 #include "protocol/messages/02_list_offsets.h"
@@ -192,10 +193,13 @@ asio::awaitable<void> list_offsets(Node& node, std::unique_ptr<KeptRequest<ListO
   RequestMap<std::string_view, std::size_t> numbers;  // so that a long name is not hashed for each partition
   RequestSet<std::pair<std::size_t, std::int32_t>> seen;
   RequestSet<std::pair<std::size_t, std::int32_t>> twice;
+  Pacer pacer;
   for (const auto& topic : topics) {
     const std::size_t number = numbers.emplace(topic.name, numbers.size()).first->second;
-    for (const Asked& asked : topic.partitions)
+    for (const Asked& asked : topic.partitions) {
+      if (pacer.due()) co_await pacer.yield();
       if (!seen.emplace(number, asked.partition_index).second) twice.emplace(number, asked.partition_index);
+    }
   }
 
   const Terms terms = terms_of(node, *request);
@@ -209,6 +213,7 @@ asio::awaitable<void> list_offsets(Node& node, std::unique_ptr<KeptRequest<ListO
         request->client.permissions.authorize(AclOperation::kDescribe, topic_resource(topics[i].name));
     told[i].reserve(topics[i].partitions.size());  // deferred look-ups point into it
     for (const Asked& asked : topics[i].partitions) {
+      if (pacer.due()) co_await pacer.yield();
       if (!authorized) {
         Told& denied = told[i].emplace_back();
         denied.partition_index = asked.partition_index;

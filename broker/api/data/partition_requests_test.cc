@@ -125,6 +125,24 @@ TEST(ListOffsets, AnswersAPartitionThatIsNamedTwiceOnce) {
   EXPECT_EQ(told[1].error_code, ErrorCode::kNone);
 }
 
+TEST(ListOffsets, AWideRequestLetsOthersRun) {
+  TestNode node;
+  std::vector<protocol::ListOffsetsRequest::ListOffsetsPartition> partitions(5000);
+  for (std::size_t i = 0; i < partitions.size(); ++i) partitions[i].partition_index = static_cast<std::int32_t>(i);
+  protocol::ListOffsetsRequest::ListOffsetsTopic topic;
+  topic.name = "unknown";
+  topic.partitions = partitions;
+  protocol::ListOffsetsRequest request;
+  request.topics = {&topic, 1};
+  const std::uint64_t wide = node.send(frame_of(request, 11));
+  topic.partitions = topic.partitions.first(1);
+  const std::uint64_t narrow = node.send(frame_of(request, 11));
+
+  node.run_until([&] { return node.take_answer(narrow).has_value(); });
+  ASSERT_FALSE(node.take_answer(wide).has_value());
+  node.run_until([&] { return node.take_answer(wide).has_value(); });
+}
+
 TEST(ListOffsets, TellsNothingThatIsNotDurable) {
   NarrowStore store;
   TestNode node({}, &store);
