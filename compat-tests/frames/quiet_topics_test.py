@@ -42,7 +42,7 @@ class QuietTopics(unittest.TestCase):
     def test_a_cluster(self):
         with Cluster(2, SETTINGS) as cluster:
             self.assert_has_neighbours({broker.id: broker.port for broker in cluster.brokers.values()})
-            self.assertRegex(quiet_topics.describe_lane(cluster.brokers[1].http_get("/metrics?detail=broker")), r"had \d+ turns .* took \d+ ms")
+            self.assertRegex(quiet_topics.describe_lane(cluster.brokers[1].http_get("/metrics?detail=summary")), r"had \d+ turns .* took \d+ ms")
 
 
 if __name__ == "__main__":

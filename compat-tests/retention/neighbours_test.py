@@ -42,7 +42,7 @@ class Neighbours(unittest.TestCase):
         return {error for error, _ in produce_to_all(self.client, partitions, records).values()}
 
     def metric(self, name):
-        return http_pages.scrape(self.broker, "/metrics?detail=broker").sum(name)
+        return http_pages.scrape(self.broker, "/metrics").sum(name)
 
     def wait(self, condition, what, seconds):
         begin = time.monotonic()

@@ -56,7 +56,7 @@ class Case(unittest.TestCase):
             self.assertEqual(unobserved, [])
             self.assertEqual(results["verdicts"]["detailed_features"]["ACLs"], SWITCHED_OFF if "ACLs" in absent else UNSEEN)  # there is no login
             for broker in cluster.brokers.values() if quiet_topics.COUNT else ():
-                print(f"counted: on broker {broker.id}, {quiet_topics.describe_lane(broker.http_get('/metrics?detail=broker'))}")
+                print(f"counted: on broker {broker.id}, {quiet_topics.describe_lane(broker.http_get('/metrics?detail=summary'))}")
             self.assertEqual(resources(cluster), before)
 
 
