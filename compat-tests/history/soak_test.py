@@ -273,7 +273,7 @@ class Soak(unittest.TestCase):
                       f"on the single broker: {listed(self.on_single.counts)}", sep="\n")
             print(f"counted: {self.faults.counts.total()} faults, {(self.on_cluster.counts + self.on_single.counts).total()} random operations")
             for broker in self.cluster.brokers.values() if quiet_topics.COUNT else ():
-                print(f"counted: on broker {broker.id}, {quiet_topics.describe_lane(broker.http_get('/metrics?detail=broker'))}")
+                print(f"counted: on broker {broker.id}, {quiet_topics.describe_lane(broker.http_get('/metrics?detail=summary'))}")
             for broker in self.cluster.brokers.values():
                 self.assertEqual(broker.stop(), 0)
                 verified = run("inspect", "verify", broker.settings["log.dirs"])
