@@ -1,5 +1,6 @@
 #include "broker/api/audited_exchange.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <utility>
 #include <variant>
@@ -10,7 +11,7 @@
 namespace braid::broker {
 namespace {
 
-/// A larger request can name hundreds of resources, whose lines would delay the loop. A worker records it.
+/// A larger request or response can name hundreds of resources, whose lines would delay the loop. A worker records it.
 constexpr std::size_t kAuditedOnLoopBytesMax = 4096;
 
 }  // namespace
@@ -80,14 +81,15 @@ bool AuditedExchange::lacks_right(AclResource resource) const {
 }
 
 void AuditedExchange::complete(ReplySlot slot, Completion completion) {
+  const Reply* const reply = std::get_if<Reply>(&completion);
+  const bool is_large = std::max(body_.size(), reply != nullptr ? reply->frame.size() : 0) > kAuditedOnLoopBytesMax;
+  const bool needs_worker = is_large && needs_record(reply);
   auto record_and_respond = [this, self = shared_from_this(), slot, result = std::move(completion)]() mutable {
     const Refusal* const refusal = std::get_if<Refusal>(&result);
     finish(std::get_if<Reply>(&result), refusal != nullptr ? refusal->reason : std::string_view());
     ReplyPromise(connection_, slot).complete(std::move(result));
   };
-  // The rule of OffsetCommit uses StandaloneCommits, which belong to the connection's loop.
-  if (body_.size() <= kAuditedOnLoopBytesMax || head_.api->key == protocol::ApiKey::kOffsetCommit)
-    return record_and_respond();
+  if (!needs_worker) return record_and_respond();
   node_.workers.run(std::move(record_and_respond));
 }
 
@@ -97,11 +99,22 @@ void AuditedExchange::took_effect(ReplySlot slot) {
 
 void AuditedExchange::abandon() { finish(nullptr, "the broker stopped before it responded"); }
 
+bool AuditedExchange::needs_record(const Reply* reply) {
+  if (!needs_record_) {
+    reply_ = reply;
+    needs_record_ = head_.api->key != protocol::ApiKey::kOffsetCommit || confirm_offset_reset(*this);
+    reply_ = nullptr;
+    arena_.reset();
+  }
+  return *needs_record_;
+}
+
 void AuditedExchange::finish(const Reply* reply, std::string_view cause) {
+  const bool is_recorded = needs_record(reply);
   reply_ = reply;
   unanswered_ = {protocol::ErrorCode::kUnknownServerError,
                  std::string(reply != nullptr ? "the response does not mention this resource" : cause)};
-  rule_.describe(*this);
+  if (is_recorded) rule_.describe(*this);
   reply_ = nullptr;
   held_.reset();
   node_.audit.release(shared_from_this());

@@ -76,6 +76,8 @@ class AuditedExchange final : public ReplySink,
   void complete(ReplySlot slot, Completion completion) override;
   void took_effect(ReplySlot slot) override;
   void abandon() override;
+  /// Whether the finished request gets lines. The first call decides, and must be on the connection's loop.
+  bool needs_record(const Reply* reply);
   /// `cause` says why there is no reply.
   void finish(const Reply* reply, std::string_view cause);
 
@@ -100,6 +102,11 @@ class AuditedExchange final : public ReplySink,
   protocol::Arena arena_;
   const Reply* reply_ = nullptr;  // while the rule runs
   ApiError unanswered_;
+  std::optional<bool> needs_record_;
 };
+
+/// Whether a finished OffsetCommit that is_offset_reset() selected still counts as a reset. Call it once, on the
+/// connection's loop, so that pipelined commits are judged in order.
+bool confirm_offset_reset(AuditedExchange& exchange);
 
 }  // namespace braid::broker

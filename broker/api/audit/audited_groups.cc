@@ -118,26 +118,34 @@ bool is_offset_reset(RequestContext& context) {
   return true;
 }
 
-void audit_offset_commit(AuditedExchange& exchange) {
+bool confirm_offset_reset(AuditedExchange& exchange) {
   const auto request = exchange.request<protocol::OffsetCommitRequest>();
   StandaloneCommits& commits = *exchange.standalone_commits();
   commits.end_deferral();
-  if (commits.accept_progress(request, exchange.node().clock.now())) return;
+  if (commits.accept_progress(request, exchange.node().clock.now())) return false;
+  const auto has_committed = [](const auto& topic) {
+    return std::ranges::any_of(topic.partitions,
+                               [](const auto& each) { return each.error_code == protocol::ErrorCode::kNone; });
+  };
+  // A reset that is retried until its group is empty must not count as a consumer's progress.
+  if (std::ranges::any_of(exchange.response<protocol::OffsetCommitResponse>().topics, has_committed))
+    commits.observe(request, exchange.node().clock.now());
+  return true;
+}
+
+void audit_offset_commit(AuditedExchange& exchange) {
+  const auto request = exchange.request<protocol::OffsetCommitRequest>();
   const auto key_of = [](const auto& topic) { return std::pair(topic.name, topic.topic_id); };
   const auto results = results_by_partition(exchange.response<protocol::OffsetCommitResponse>().topics, key_of);
   audited_groups::PartitionEntries entries(exchange, request.group_id);
-  bool has_committed = false;
   for (const auto& topic : request.topics) {
     const std::string name = audited_groups::topic_name(exchange, topic.name, topic.topic_id);
     for (const auto& partition : topic.partitions) {
       const ApiError status = exchange.status_of(results.find({key_of(topic), partition.partition_index}));
-      has_committed = has_committed || status.ok();
       entries.add(name, partition.partition_index, partition.committed_offset, status);
     }
   }
   entries.record();
-  // A reset that is retried until its group is empty must not count as a consumer's progress.
-  if (has_committed) commits.observe(request, exchange.node().clock.now());
 }
 
 void audit_offset_delete(AuditedExchange& exchange) {

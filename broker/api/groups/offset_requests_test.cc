@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <future>
 #include <optional>
 #include <set>
 #include <string>
@@ -43,6 +44,30 @@ TEST(OffsetRequests, AnOffsetComesBackInEveryVersion) {
       }
     }
   }
+}
+
+TEST(OffsetRequests, AWideResetIsAuditedOnAWorker) {
+  GroupNode node;
+  node.find_coordinator();
+  create_topic(node, "t");
+  ASSERT_EQ(commit(node, 1), ErrorCode::kNone);
+  std::promise<void> release;
+  node.node().workers.run([released = release.get_future().share()] { released.wait(); });
+  const std::vector<OffsetCommitRequest::Partition> partitions(500);
+  OffsetCommitRequest::Topic topic;
+  topic.name = "t";
+  topic.partitions = partitions;
+  OffsetCommitRequest request;
+  request.group_id = "g";
+  request.topics = {&topic, 1};
+  const std::uint64_t wide = node.send(frame_of(request, 9));
+  topic.partitions = topic.partitions.first(1);
+  const std::uint64_t narrow = node.send(frame_of(request, 9));
+
+  node.run_until([&] { return node.take_answer(narrow).has_value(); });
+  ASSERT_FALSE(node.take_answer(wide).has_value());
+  release.set_value();
+  node.run_until([&] { return node.take_answer(wide).has_value(); });
 }
 
 TEST(OffsetRequests, UnknownTopicsArePerPartitionErrors) {

@@ -46,7 +46,8 @@ MetadataDecision plan(const Request& request, const AclSet& acls, std::vector<Fi
     if (!outcome.status.ok()) continue;
     listed += matches.size();
     for (const Acl& acl : matches) {
-      if (removed.insert(acl).second) records.push_back(record_of_acl_removal(acl));
+      removed.insert(removed.end(), acl);  // the matches are in order
+      if (removed.size() > records.size()) records.push_back(record_of_acl_removal(acl));
       outcome.matches.push_back({protocol::ErrorCode::kNone, std::nullopt, acl_code(acl.resource_type),
                                  acl.resource_name, acl_code(acl.pattern_type), acl.principal, acl.host,
                                  acl_code(acl.operation), acl_code(acl.permission)});
