@@ -3,6 +3,7 @@
 #include <cstdint>
 
 #include "broker/metadata/token_records.h"
+#include "broker/metadata/unshare.h"
 #include "protocol/base/errc.h"
 #include "protocol/messages/meta_acl.h"
 #include "protocol/messages/meta_quota.h"
@@ -21,27 +22,24 @@ protocol::Result<void> apply(const protocol::MetaAclData& record, SecurityImage&
                 AclOperation{record.operation},
                 AclPermission{record.permission}};
   if (!acl.has_concrete_values()) return make_error_code(protocol::Errc::malformed);
-  auto acls = std::make_shared<AclSet>(*image.acls);
+  AclSet& acls = unshare(image.acls);
   if (record.removed) {
-    acls->remove(acl);
+    acls.remove(acl);
     if (record.mirrored) image.mirrored_acls.remove(acl);
   } else {
-    acls->add(acl);
+    acls.add(acl);
     if (record.mirrored) image.mirrored_acls.add(acl);
   }
-  image.acls = std::move(acls);
   return protocol::ok();
 }
 
 protocol::Result<void> apply(const protocol::MetaQuotaData& record, SecurityImage& image) {
   const auto kind = find_quota_kind(record.key);
   if (!kind || !(record.removed || record.value > 0)) return make_error_code(protocol::Errc::malformed);
-  auto quotas = std::make_shared<QuotaSet>(*image.quotas);
   const QuotaEntity entity{record.user, record.client_id, record.ip};
   const std::optional<double> limit = record.removed ? std::nullopt : std::optional(record.value);
-  quotas->set(entity, *kind, limit);
+  unshare(image.quotas).set(entity, *kind, limit);
   if (record.mirrored) image.mirrored_quotas.set(entity, *kind, limit);
-  image.quotas = std::move(quotas);
   return protocol::ok();
 }
 
@@ -63,12 +61,11 @@ protocol::Result<void> apply(const protocol::MetaScramCredentialData& record, Se
 }
 
 template <class Record>
-protocol::Result<std::shared_ptr<const SecurityImage>> replay(SecurityImage image, protocol::Reader& body) {
+protocol::Result<void> replay(SecurityImage& image, protocol::Reader& body) {
   protocol::Arena arena;
   Record record;
   TRY_DO(protocol::decode(body, 0, arena, record));
-  TRY_DO(apply(record, image));
-  return std::make_shared<const SecurityImage>(std::move(image));
+  return apply(record, image);
 }
 
 MetadataRecord encode_acl(const Acl& acl, bool removed, bool mirrored) {
@@ -93,13 +90,8 @@ const ScramCredential* SecurityImage::find_scram(std::string_view user, ScramMec
   return found == nullptr ? nullptr : &found->credential;
 }
 
-protocol::Result<std::shared_ptr<const SecurityImage>> SecurityImage::with_record(MetadataType type,
-                                                                                  protocol::Reader& body) const {
-  if (type == MetadataType::kDelegationToken) {
-    auto changed = std::make_shared<SecurityImage>(*this);
-    TRY_DO(replay_token(body, changed->tokens));
-    return std::shared_ptr<const SecurityImage>(std::move(changed));
-  }
+protocol::Result<void> SecurityImage::replay(MetadataType type, protocol::Reader& body) {
+  if (type == MetadataType::kDelegationToken) return replay_token(body, tokens);
   if (type == MetadataType::kAcl) return security_records::replay<protocol::MetaAclData>(*this, body);
   if (type == MetadataType::kQuota) return security_records::replay<protocol::MetaQuotaData>(*this, body);
   return security_records::replay<protocol::MetaScramCredentialData>(*this, body);

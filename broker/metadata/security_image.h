@@ -31,8 +31,8 @@ struct ScramCredentialsByUser {
   static bool less(const Key& a, const Key& b) { return a < b; }
 };
 
-/// The ACLs, quotas, SCRAM credentials and delegation tokens of a MetadataImage. It is immutable once published. `acls`
-/// and `quotas` keep their addresses until they change.
+/// The ACLs, quotas, SCRAM credentials and delegation tokens of a MetadataImage. It is immutable once published. From
+/// one published image to the next, `acls` and `quotas` keep their addresses unless they have changed.
 struct SecurityImage {
   std::shared_ptr<const AclSet> acls = std::make_shared<AclSet>();
   std::shared_ptr<const QuotaSet> quotas = std::make_shared<QuotaSet>();
@@ -47,8 +47,9 @@ struct SecurityImage {
   /// Null if the user has no credential for the mechanism.
   const ScramCredential* find_scram(std::string_view user, ScramMechanism mechanism) const;
 
-  /// A copy with one kAcl, kQuota, kScramCredential or kDelegationToken record applied. Fails if its body is malformed.
-  protocol::Result<std::shared_ptr<const SecurityImage>> with_record(MetadataType type, protocol::Reader& body) const;
+  /// Applies one kAcl, kQuota, kScramCredential or kDelegationToken record. Fails if its body is malformed. Copies of
+  /// this image, and sets that anybody else holds, stay as they are.
+  protocol::Result<void> replay(MetadataType type, protocol::Reader& body);
   /// Appends the records that rebuild this image.
   void append_records(std::vector<MetadataRecord>& records) const;
 };

@@ -10,6 +10,7 @@
 #include "broker/metadata/mirror_records.h"
 #include "broker/metadata/security_image.h"
 #include "broker/metadata/tiering_records.h"
+#include "broker/metadata/unshare.h"
 #include "protocol/base/errc.h"
 #include "protocol/messages/meta_cluster.h"
 #include "protocol/messages/meta_config.h"
@@ -83,10 +84,8 @@ Result<void> MetadataState::replay(protocol::ByteView record) {
     case MetadataType::kAcl:
     case MetadataType::kDelegationToken:
     case MetadataType::kQuota:
-    case MetadataType::kScramCredential: {
-      TRY(changed_image().security, image_->security->with_record(type, in));
-      return protocol::ok();
-    }
+    case MetadataType::kScramCredential:
+      return unshare(changed_image().security).replay(type, in);
     case MetadataType::kCluster: {
       protocol::MetaClusterData cluster;
       TRY_DO(protocol::decode(in, kVersion, arena, cluster));

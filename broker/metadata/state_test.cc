@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "broker/metadata/security_image.h"
 #include "protocol/base/errc.h"
 #include "protocol/base/hex.h"
 #include "protocol/testing/document_example.h"
@@ -61,6 +62,25 @@ TEST_F(MetadataStateTest, ABrokerSettingChangesTopicsOnlyIfTheyInheritIt) {
   state_.settle();
   EXPECT_EQ(find("orders")->settings->durability, storage::Durability::kWritten);
   EXPECT_EQ(find("orders")->settings->rules.batch_bytes_max, 100U);
+}
+
+TEST_F(MetadataStateTest, CopiesTheAclsOnceForManyRecords) {
+  const auto acl = [](std::string_view topic) {
+    return Acl{ResourceType::kTopic, PatternType::kLiteral, topic, "User:a", "*",
+               AclOperation::kRead,  AclPermission::kAllow};
+  };
+  replay({record_of_acl(acl("a")), record_of_acl(acl("b")), record_of_acl(acl("c"))});
+  const auto published = state_.image();
+  replay({record_of_acl_removal(acl("a"))});
+  const AclSet* const copy = state_.image()->security->acls.get();
+  replay({record_of_acl_removal(acl("b"))});
+  EXPECT_EQ(state_.image()->security->acls.get(), copy);
+  EXPECT_EQ(published->security->acls->find({}).size(), 3U);
+
+  const auto held = state_.image()->security->acls;
+  replay({record_of_acl_removal(acl("c"))});
+  EXPECT_EQ(held->find({}).size(), 1U);
+  EXPECT_EQ(state_.image()->security->acls->size(), 0U);
 }
 
 TEST_F(MetadataStateTest, FindsTheViewsAndScheduleTopicsOfATopic) {

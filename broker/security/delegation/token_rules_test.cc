@@ -169,12 +169,12 @@ TEST_F(DelegationTokenRules, ExpiredTokensAreFoundInBoundedBatches) {
 
 TEST_F(DelegationTokenRules, ASnapshotKeepsEveryFieldAndNoRemovedToken) {
   const auto replay = [](const std::vector<MetadataRecord>& records) {
-    auto image = std::make_shared<const SecurityImage>();
+    auto image = std::make_shared<SecurityImage>();
     for (const MetadataRecord& record : records) {
       protocol::Reader in(record);
       const MetadataType type{in.i16()};
       EXPECT_EQ(in.i16(), 0);
-      image = *image->with_record(type, in);
+      EXPECT_TRUE(image->replay(type, in).has_value());
     }
     return image;
   };
