@@ -36,8 +36,7 @@ bool ConsumerGroup::update(ConsumerMember& member, ConsumerProfile profile, cons
   bool resubscribed = !profile.subscribes_like(member.profile);
   set_profile(member, std::move(profile), step);
   if (resolved != nullptr && set_pattern(*resolved, step)) resubscribed = true;
-  const bool topics_changed = follow_environment();
-  if (resubscribed || topics_changed || assignor().name != assignor_before) raise_epoch(step);
+  if (resubscribed || assignor().name != assignor_before || follow_environment()) raise_epoch(step);
   if (target_is_due(step.wall)) compute_target(step);
   restart_session(member, step.now);
   return (resubscribed || !is_reconciled(member)) && reconcile(member, owned, step);

@@ -28,15 +28,16 @@ bool ConsumerGroup::subscribes_to(std::string_view topic) const {
 }
 
 std::set<protocol::Uuid> ConsumerGroup::topic_ids_of(const ConsumerMember& member) const {
-  std::set<protocol::Uuid> ids;
+  std::vector<protocol::Uuid> ids;
   const auto add = [&](const SubscribedTopics& names) {
     for (const std::string& name : names)
-      if (const auto topic = environment_.find_topic(name)) ids.insert(topic->id);
+      if (const auto topic = environment_.find_topic(name)) ids.push_back(topic->id);
   };
   add(member.profile.topics);
   if (const auto found = stored_.patterns.find(member.profile.pattern); found != stored_.patterns.end())
     add(found->second.topics);
-  return ids;
+  std::ranges::sort(ids);  // a set is built from a sorted range in linear time
+  return {ids.begin(), ids.end()};
 }
 
 bool ConsumerGroup::holds_all_partitions() const {
@@ -60,6 +61,8 @@ bool ConsumerGroup::follow_environment() {
 }
 
 void ConsumerGroup::raise_epoch(const ConsumerStep& step) {
+  environment_version_ = environment_.version();
+  timing_ = environment_.timing(stored_.id, "consumer");
   stored_.raise_epoch(metadata_hash());
   step.records.push_back(group_epoch_record(stored_));
 }
@@ -79,7 +82,8 @@ void ConsumerGroup::compute_target(const ConsumerStep& step) {
     input.previous.push_back(members[i]->target);
     if (i == 0 || !members[i]->profile.subscribes_like(members[i - 1]->profile)) {
       lists.clear();
-      for (const protocol::Uuid& topic : topic_ids_of(*members[i])) lists.push_back(&subscribers[topic]);
+      for (const protocol::Uuid& topic : topic_ids_of(*members[i]))
+        lists.push_back(&subscribers.try_emplace(subscribers.end(), topic)->second);
     }
     for (std::vector<std::size_t>* const list : lists) list->push_back(i);
   }

@@ -67,6 +67,18 @@ TEST(ConsumerGroupTopics, AreNotLookedUpAgainAfterAnotherTopicHasChanged) {
   EXPECT_EQ(consumer.owned.size(), 2U);
 }
 
+TEST(ConsumerGroupTopics, AreHashedOnceForAJoin) {
+  GroupWorld world;
+  world.environment().set_topic("t", 1);
+  Consumer consumer{"a"};
+  world.environment().lookup_count = 0;
+  ASSERT_EQ(consumer.beat(world), ErrorCode::kNone);
+  EXPECT_EQ(world.environment().lookup_count, 4U) << "for the hash, twice for the target, and to reconcile";
+  world.environment().lookup_count = 0;
+  ASSERT_EQ(consumer.beat(world), ErrorCode::kNone);
+  EXPECT_EQ(world.environment().lookup_count, 0U);
+}
+
 /// An eager classic consumer of "t".
 TestMember classic_consumer(const std::string& id = "") {
   return {.id = id, .protocols = {{"range", std::string("\0\0\0\0\0\1\0\1t\xff\xff\xff\xff", 13)}}};
