@@ -13,6 +13,12 @@
 #include "broker/runtime/spawn.h"
 
 namespace braid::broker {
+namespace {
+
+/// Up to this many results are read and answered in one turn of the lane, which takes a few milliseconds.
+constexpr std::size_t kPartitionsPerResponseStep = 4096;
+
+}  // namespace
 
 FetchRun::FetchRun(Node& node, FetchClient client, FetchParams params, FetchContext context)
     : node_(node),
@@ -51,6 +57,7 @@ void FetchRun::wait_for_remote_or_read() {
 
 void FetchRun::read_first_pass() {
   pass_.read([self = shared_from_this()] {
+    if (self->pass_.results().size() > kPartitionsPerResponseStep) return self->spawn_owned(self->respond_in_steps());
     if (self->can_respond()) return self->respond();
     self->spawn_owned(self->wait_and_respond());
   });
@@ -75,6 +82,13 @@ boost::asio::awaitable<void> FetchRun::wait_and_respond() {
     co_await pass_.read();
   }
   respond();
+}
+
+/// Collecting the reads of many partitions, encoding their response and freeing their session are three long steps.
+boost::asio::awaitable<void> FetchRun::respond_in_steps() {
+  co_await yield_to(node_.lane.loop());
+  co_await wait_and_respond();
+  co_await yield_to(node_.lane.loop());
 }
 
 void FetchRun::spawn_owned(boost::asio::awaitable<void> task) {

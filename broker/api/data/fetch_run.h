@@ -41,6 +41,7 @@ class FetchRun : public std::enable_shared_from_this<FetchRun> {
   void read_first_pass();
   boost::asio::awaitable<void> start_after(RemoteTurns overdue);
   boost::asio::awaitable<void> wait_and_respond();
+  boost::asio::awaitable<void> respond_in_steps();
   /// Starts one of this object's coroutines, and keeps the object alive until it has ended.
   void spawn_owned(boost::asio::awaitable<void> task);
   bool can_respond() const;

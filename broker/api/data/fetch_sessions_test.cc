@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/runtime/spawn.h"
 #include "broker/testing/test_fetches.h"
 
 namespace braid::broker::fetch_sessions_test {
@@ -125,6 +126,26 @@ TEST(FetchSessions, GoOnWithTheNextTopicOfANameAndNeverOfAnId) {
     EXPECT_EQ(told.error, by_name ? ErrorCode::kNone : ErrorCode::kInconsistentTopicId);
     EXPECT_EQ(told.values, by_name ? std::vector<std::string>{"new"} : std::vector<std::string>{});
   }
+}
+
+TEST(FetchSessions, AWideOneIsReadAndAnsweredInSeparateTurns) {
+  TestNode node;
+  create_topic(node, "t");
+  const auto turns_until_answer = [&](std::int32_t partition_count) {
+    Asking asking;
+    for (std::int32_t index = 0; index < partition_count; ++index) asking.partitions.push_back({.partition = index});
+    send_fetch(node, asking);
+    int turns = 0;
+    for (; node.waiting_answers() == 0; ++turns) {
+      bool has_run = false;
+      post_to(node.node().lane.loop(), [&] { has_run = true; });
+      node.run_until([&] { return has_run; });
+    }
+    EXPECT_EQ(std::ssize(decoded(node.answer(), asking.version).partitions), partition_count);
+    return turns;
+  };
+  // The further partitions need one more step of planning, and exceed what is answered in the turn of its read.
+  EXPECT_EQ(turns_until_answer(4100), turns_until_answer(4090) + 2);
 }
 
 }  // namespace
