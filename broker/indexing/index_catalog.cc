@@ -37,6 +37,10 @@ std::int64_t recheck_delay_ms(std::size_t entry_count) {
   return static_cast<std::int64_t>(entry_count / kIndexRechecksPerPause) * kIndexIdlePause.count();
 }
 
+bool may_need_index(const TopicImage& topic) {
+  return topic.settings->indexes_keys || !topic.settings->tag_header.empty() || topic.settings->view;
+}
+
 }  // namespace
 
 bool is_truncated(const Partition& partition, const IndexedPartition& state) {
@@ -69,12 +73,14 @@ IndexCatalog::Entry* IndexCatalog::find(const Partition& partition) {
   return found == entries_.end() || is_truncated(partition, *found->second.state) ? nullptr : &found->second;
 }
 
-void IndexCatalog::configure(std::shared_ptr<const MetadataImage> image) {
-  if (image == image_) return;
+std::size_t IndexCatalog::configure(std::shared_ptr<const MetadataImage> image) {
+  if (image == image_) return 0;
   const auto earlier = std::exchange(image_, std::move(image));
   std::set<storage::TopicId> topics;
   const auto add = [&](const TopicImage* before, const TopicImage* after) {
     const TopicImage& topic = after != nullptr ? *after : *before;
+    // A changed default alters every topic. A view that needs an index of this one is a change of its own.
+    if (before != nullptr && !may_need_index(*before) && !may_need_index(topic) && !wanted_.contains(topic.id)) return;
     topics.insert({topic.id, image_->stored_topic(topic).id});
   };
   if (earlier != nullptr) {
@@ -84,6 +90,7 @@ void IndexCatalog::configure(std::shared_ptr<const MetadataImage> image) {
     for (const auto& entry : entries_) topics.insert(entry.first.topic);  // it may have been deleted meanwhile
   }
   for (const storage::TopicId& topic : topics) configure_topic(topic);
+  return topics.size();
 }
 
 std::optional<IndexCatalog::Wanted> IndexCatalog::wanted_by(const TopicImage* topic) const {

@@ -57,8 +57,9 @@ class IndexCatalog {
   /// Null unless the partition has indexes that agree with its log.
   Entry* find(const Partition& partition);
 
-  /// Adds and removes entries. Except in the first call, it visits only the topics that have changed.
-  void configure(std::shared_ptr<const MetadataImage> image);
+  /// Adds and removes entries. Except in the first call, it visits only the changed topics that an index may concern.
+  /// Returns how many it has visited.
+  std::size_t configure(std::shared_ptr<const MetadataImage> image);
   /// Adapts the entry to its partition, which it returns. Null while that is being created or deleted.
   const Partition* refresh(const storage::IndexedId& id, Entry& entry);
 

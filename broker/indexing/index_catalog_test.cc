@@ -6,6 +6,7 @@
 #include <cstdint>
 
 #include "broker/indexing/limits.h"
+#include "broker/metadata/state.h"
 #include "broker/testing/test_node.h"
 #include "broker/testing/test_requests.h"
 
@@ -72,6 +73,21 @@ TEST_F(IndexCatalogs, IdlePartitionsAreCheckedInTurn) {
   visited.merge(visit_marked());
   EXPECT_EQ(visited.size(), std::size_t{kPartitionCount});
   EXPECT_FALSE(catalog_.changed());
+}
+
+TEST_F(IndexCatalogs, AChangedDefaultVisitsOnlyTheTopicsWithAnIndex) {
+  const IndexedId plain{create_topic(node_, "plain"), QueueId{0}};
+  MetadataState state = node_.node().metadata.state();
+  catalog_.configure(state.image());
+  const auto visits_after = [&](const MetadataRecord& record) {
+    EXPECT_TRUE(state.replay_all({&record, 1}).has_value());
+    return catalog_.configure(state.image());
+  };
+  EXPECT_EQ(visits_after(record_of_config(ConfigResource::kBroker, "", "log.retention.ms", "100000")), 1U);
+  EXPECT_EQ(visits_after(record_of_config(ConfigResource::kTopic, "plain", "index.enable", "true")), 1U);
+  EXPECT_TRUE(catalog_.entries().contains(plain));
+  EXPECT_EQ(visits_after(record_of_config(ConfigResource::kTopic, "plain", "index.enable", "false")), 1U);
+  EXPECT_FALSE(catalog_.entries().contains(plain));
 }
 
 }  // namespace
