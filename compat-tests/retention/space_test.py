@@ -160,13 +160,13 @@ class TwoBrokers(unittest.TestCase):
             "configs": [{"name": name, "value": str(value)} for name, value in configs.items()]}])
         eventually(lambda: self.session.offset_at(topic) == 0, "a leader")
 
-    def test_a_member_that_returns_with_an_empty_directory_has_no_grace_period(self):
+    def test_a_member_that_returns_with_an_empty_directory_has_no_grace_period_once_it_has_heard_its_peer(self):
         self.create("t", [1, 2], {})
         self.assertEqual(self.second.stop(), 0)
         self.second.wipe()
         self.second.start()
         eventually(lambda: metric(self.second.http_get("/metrics"), "braid_cleaner_rounds_total") > 0, "the cleaner")
-        self.assertEqual(metric(self.second.http_get("/metrics"), "braid_cleaner_grace_seconds"), 0)
+        eventually(lambda: metric(self.second.http_get("/metrics"), "braid_cleaner_grace_seconds") == 0, "the end of the wait")
 
     def test_a_trickle_below_the_minimum_isr_pins_nothing(self):
         self.create("trickle", [1, 2], {"min.insync.replicas": 2})
