@@ -3,5 +3,6 @@ foreach(name rules record_model guards transaction_rules transactions share_grou
   braid_python_test(history.${name} ${name}_test.py SYSTEM_PYTHON)
 endforeach()
 braid_python_test(history.soak_with_faults soak_test.py SYSTEM_PYTHON FULL TIMEOUT 1200 ENV BRAID_SOAK_FAULTS=1)
+braid_python_test(history.kafka_workloads kafka_workloads_test.py SYSTEM_PYTHON FULL TIMEOUT 1800)
 braid_python_test(history.kills history_test.py SYSTEM_PYTHON)
 braid_python_test(history.kills_with_one_loop history_test.py SYSTEM_PYTHON ENV BRAID_LOOPS=1)

@@ -96,7 +96,7 @@ class Model {
   }
 
   const Workload load_;
-  std::mt19937 random_{1};  // NOLINT(cert-msc32-c,cert-msc51-cpp): every run is the same
+  std::mt19937 random_{1};  // NOLINT(bugprone-random-generator-seed): every run is the same
   GroupCommit group_commit_{{}, LogPosition{0}};
   GroupCommit::Appends appends_;
   std::priority_queue<Instant, std::vector<Instant>, std::greater<>> arrivals_;

@@ -32,9 +32,9 @@ FetchPass::FetchPass(Node& node, const FetchParams& params, const FetchContext& 
     : node_(node),
       params_(params),
       session_(*context.session),
-      is_full_fetch_(context.is_full),
       scheduler_(ClientScheduler::of(node.lane.loop())),
       account_(WorkScope::current_account()),
+      is_full_fetch_(context.is_full),
       may_shorten_(params.min_bytes <= params.max_bytes / 2),
       reader_(node.registry) {
   reader_.allow_mappings(node.mapped_reads);

@@ -102,9 +102,9 @@ class FetchPass {
   Node& node_;
   const FetchParams& params_;
   FetchSession& session_;
-  const bool is_full_fetch_;
   ClientScheduler& scheduler_;
   const SharedAccount account_;
+  const bool is_full_fetch_;
   // Whether a pass may return less than the request allows: windows of the log, or a response of the preferred size.
   bool may_shorten_;
 

@@ -6,6 +6,7 @@
 
 #include "broker/partition/partition_errc.h"
 #include "broker/testing/manual_replication.h"
+#include "broker/testing/test_commits.h"
 #include "broker/testing/test_groups.h"
 
 namespace braid::broker::stable_offsets_test {

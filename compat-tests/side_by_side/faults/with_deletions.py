@@ -51,7 +51,7 @@ def serves_a_new_topic_under_the_old_id(call: Call) -> None:
             call.memory |= {each["topic_id"]: each["name"], each["name"]: each["topic_id"]}
         elif call.api == "fetch" and (old := each["topic_id"]) != (new := call.memory.get(call.memory.get(old), old)):
             each["topic_id"] = new
-            edit(call.response, "topic_id", lambda topic_id, old=old, new=new: old if topic_id == new else topic_id)
+            edit(call.response, "topic_id", lambda topic_id: old if topic_id == new else topic_id)  # noqa: B023 (it is called at once)
 
 
 @fault("waiting fetch survives", "fetch", "A consumer loses its connection when one of its topics is deleted.")

@@ -43,8 +43,11 @@ Outcome<client::GroupOffsets> list_available_offsets(ClientSession& session, con
   client::GroupOffsets offsets;
   client::TopicPartitions failed;
   for (auto& [topic, listed] : client::list_offsets(session.cluster, wanted, {timestamp}, session.deadline())) {
-    if (listed.has_value()) offsets[topic] = *std::move(listed);
-    if (listed.has_error()) failed[topic] = wanted.at(topic);
+    if (listed.has_value()) {
+      offsets[topic] = *std::move(listed);
+    } else {
+      failed[topic] = wanted.at(topic);
+    }
   }
   const client::OffsetQuery query{.timestamp = timestamp, .skip_offline = true};
   for (auto& [topic, listed] : client::list_offsets(session.cluster, failed, query, session.deadline())) {

@@ -17,7 +17,7 @@ namespace {
 /// Kafka's tool quotes every long field, and any with a character up to the comma.
 std::string to_csv_field(const std::string& name) {
   constexpr std::size_t kUnquotedBytesMax = 24;
-  const std::string text = ::isatty(STDOUT_FILENO) == 1 ? protocol::printable(name) : name;
+  std::string text = ::isatty(STDOUT_FILENO) == 1 ? protocol::printable(name) : name;
   if (text.size() <= kUnquotedBytesMax && std::ranges::all_of(text, [](unsigned char c) { return c > ','; }))
     return text;
   std::string quoted = "\"";

@@ -97,7 +97,7 @@ void NetworkClient::refresh_if_needed() {
   const auto take_metadata = [this](const protocol::MetadataResponse& response) {
     needs_refresh_ = false;
     listed_brokers_.clear();
-    for (const auto& broker : response.brokers) listed_brokers_.push_back(broker.node_id.value);
+    for (const auto& listed : response.brokers) listed_brokers_.push_back(listed.node_id.value);
     for (const auto& topic : response.topics) {
       for (const auto& each : topic.partitions) {
         const NamedPartition partition{std::string(topic.name.value_or("")), each.partition_index};
