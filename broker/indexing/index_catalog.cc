@@ -8,6 +8,7 @@
 #include "broker/partition/epoch_end.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/stored_partitions.h"
+#include "protocol/base/check.h"
 #include "storage/cleaner/survey/retention_step.h"
 #include "storage/consumequeue/tag_hash.h"
 #include "storage/relocation/relocating_store.h"
@@ -78,6 +79,7 @@ std::size_t IndexCatalog::configure(std::shared_ptr<const MetadataImage> image) 
   const auto earlier = std::exchange(image_, std::move(image));
   std::set<storage::TopicId> topics;
   const auto add = [&](const TopicImage* before, const TopicImage* after) {
+    protocol::check(before != nullptr || after != nullptr, "a changed topic exists in one of the images");
     const TopicImage& topic = after != nullptr ? *after : *before;
     // A changed default alters every topic. A view that needs an index of this one is a change of its own.
     if (before != nullptr && !may_need_index(*before) && !may_need_index(topic) && !wanted_.contains(topic.id)) return;
