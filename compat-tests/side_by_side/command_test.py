@@ -83,9 +83,9 @@ class FaultyBroker(CommandCase):
     def test_an_absent_feature_fails_only_a_run_that_has_nothing_else(self):
         self.start_behind_proxy(**{"group.coordinator.rebalance.protocols": "classic"})
         self.compat(self.server, "--level=features", *only("KIP-848 groups"), expected=1)
-        self.assertRegex(self.first_line, "Features switched off: KIP-848 groups.* No scenario could run.")
+        self.assertRegex(self.first_line, "Features not supported: KIP-848 groups.* No scenario could run.")
         self.compat(self.server, "--level=features", *only("KIP-848 groups", CODECS))
-        self.assertIn("Features switched off: KIP-848 groups.", self.first_line)
+        self.assertIn("Features not supported: KIP-848 groups.", self.first_line)
 
     @unittest.skipUnless(FULL, "it waits for the timeout")
     def test_a_lost_broker_is_no_verdict(self):
