@@ -135,7 +135,9 @@ def conformance_jobs() -> list[Job]:
 
 
 def features_beside_quiet_topics(layout: str) -> Part:
-    parts = [script(f"{feature} beside 30,000 quiet topics, {layout}", path, "-k", name, BRAID_QUIET_TOPICS="30000", BRAID_LAYOUT=layout)
+    """The timeouts allow the five minutes that the manual gives an erasure beside so many partitions."""
+    parts = [script(f"{feature} beside 30,000 quiet topics, {layout}", path, "-k", name, BRAID_QUIET_TOPICS="30000", BRAID_LAYOUT=layout,
+                    BRAID_TIMEOUT_FACTOR="5")
              for feature, (path, name) in FEATURE_TESTS.items()]
     return Part(f"one test of each feature beside 30,000 quiet topics, {layout}", lambda: [job for part in parts for job in part.jobs()])
 
