@@ -1,13 +1,17 @@
 """The group coordinator moves with the leadership of its partition, and reports only what is replicated."""
 
+import importlib.util
+import logging
+import logging.handlers
 import unittest
 
 from harness.cluster import Cluster
 from harness.consumer_member import ConsumerMember
 from harness.group_calls import GroupClient, refusal
-from harness.records_on_the_wire import create_topic, delete_topic
+from harness.records_on_the_wire import create_topic, delete_topic, produce
 from harness.schema_client import call
 from harness.server_process import wait_until
+from harness.wire import Client
 
 COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, UNSTABLE_OFFSET_COMMIT = 15, 16, 88
 SETTINGS = {"offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1, "group.initial.rebalance.delay.ms": 0,
@@ -100,6 +104,33 @@ class GroupCoordinator(unittest.TestCase):
         for follower in self.others(leader):
             follower.resume()
         wait_until(lambda: fetch_offset(leader, "g") == 29 and log_start(leader) > 0, "the commits to be replicated and the log trimmed")
+
+    @unittest.skipUnless(importlib.util.find_spec("confluent_kafka"), "confluent_kafka is missing")
+    def test_librdkafka_starts_to_consume_after_its_request_for_offsets_was_refused(self):
+        from confluent_kafka import Consumer, TopicPartition
+
+        leader = self.start(offsets_commit_timeout_ms=200, replica_lag_time_max_ms=LONG_MS)
+        partitions = call(leader.port, "metadata", 9, {"topics": [{"name": "t"}]})["topics"][0]["partitions"]
+        index = next(each["partition_index"] for each in partitions if each["leader_id"] == leader.id)
+        with Client(leader.port) as client:
+            wait_until(lambda: produce(client, "t", index).error == 0, "a write")
+        for follower in self.others(leader):
+            follower.pause()
+        logger, log = logging.Logger("librdkafka"), logging.handlers.BufferingHandler(1 << 20)
+        logger.addHandler(log)
+        consumer = Consumer({"bootstrap.servers": leader.address, "group.id": "g", "auto.offset.reset": "earliest", "enable.auto.commit": False,
+                             "debug": "topic", "logger": logger})
+        self.addCleanup(consumer.close)
+        consumer.assign([TopicPartition("t", index)])
+
+        def was_refused():
+            self.assertIsNone(consumer.poll(0.05))
+            return any("OffsetFetch" in each.getMessage() and "Coordinator not available" in each.getMessage() for each in log.buffer)
+
+        wait_until(was_refused, "a refused OffsetFetch")
+        for follower in self.others(leader):
+            follower.resume()
+        self.assertEqual(consumer.poll(60).value(), b"value")
 
     def test_a_topic_that_another_broker_recreates_has_no_offsets(self):
         coordinator = self.start(offsets_topic_replication_factor=1)

@@ -7,7 +7,8 @@
 // - 5 leader epoch; 9 a member's id and epoch, which a consumer group checks: UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH; 10
 //   topics are named by id: UNKNOWN_TOPIC_ID.
 // - 7 require_stable: UNSTABLE_OFFSET_COMMIT for a partition with an offset in an open transaction (KIP-447). In a
-//   cluster, the coordinator also confirms that it has no successor, or returns a retriable error.
+//   cluster, the coordinator also confirms that it has no successor, or returns a retriable error. With such an error
+//   for the group, the requested partitions are unstable too, because librdkafka would not retry otherwise.
 #include "broker/api/handlers.h"
 
 #include <map>
@@ -196,6 +197,13 @@ std::size_t partition_count_of(const ToldGroup& group) {
   return count;
 }
 
+/// The error of each requested partition of a group that has failed, or none if the response does not list them.
+ErrorCode partition_error(const KeptRequest<OffsetFetchRequest>& request, ErrorCode of_group) {
+  if (request.head.version < kTopLevelErrorFrom) return of_group;
+  const bool is_retriable = of_group == ErrorCode::kNotCoordinator || of_group == ErrorCode::kCoordinatorNotAvailable;
+  return is_retriable && request.message.require_stable ? ErrorCode::kUnstableOffsetCommit : ErrorCode::kNone;
+}
+
 /// What the groups of one request share.
 struct FetchScope {
   protocol::Instant deadline;
@@ -227,8 +235,8 @@ boost::asio::awaitable<ToldGroup> fetch_group(Node& node, const KeptRequest<Offs
     if (told.error_code == ErrorCode::kNone) told.error_code = fenced;
   }
   if (told.error_code == ErrorCode::kNone) co_return told;
-  const bool at_partitions = request.head.version < kTopLevelErrorFrom && asked.topics;
-  told.topics = at_partitions ? offsets.failed(*asked.topics, told.error_code) : std::span<const ToldTopic>();
+  const ErrorCode error = asked.topics ? partition_error(request, told.error_code) : ErrorCode::kNone;
+  told.topics = error != ErrorCode::kNone ? offsets.failed(*asked.topics, error) : std::span<const ToldTopic>();
   co_return told;
 }
 

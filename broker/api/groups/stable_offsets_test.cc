@@ -2,6 +2,8 @@
 #include <gtest/gtest.h>
 
 #include <array>
+#include <cstdint>
+#include <span>
 #include <utility>
 
 #include "broker/partition/partition_errc.h"
@@ -53,6 +55,18 @@ TEST_F(StableOffsets, AreRefusedWithARetriableErrorUnlessTheEpochIsConfirmed) {
     }
     EXPECT_EQ(fetch(node_).offset, 100) << "a request without require_stable needs no other broker";
   }
+}
+
+TEST_F(StableOffsets, AreUnstableForEachRequestedPartitionWhenTheyAreRefused) {
+  replication_.confirmation = make_error_code(PartitionErrc::not_leader);
+  const std::array<std::int32_t, 1> indexes{0};
+  const OffsetFetchRequest::Topic topic{.name = "t", .partition_indexes = indexes};
+  const OffsetFetchRequest request{.group_id = "g", .topics = std::span(&topic, 1), .require_stable = true};
+  const auto response = node_.ask<OffsetFetchResponse>(request, 7);
+  EXPECT_EQ(response.error_code, ErrorCode::kNotCoordinator);
+  ASSERT_EQ(response.topics.size(), 1U);
+  EXPECT_EQ(response.topics[0].partitions[0].error_code, ErrorCode::kUnstableOffsetCommit);
+  EXPECT_EQ(response.topics[0].partitions[0].committed_offset, -1);
 }
 
 TEST_F(StableOffsets, NeedOneConfirmationForEachRequest) {

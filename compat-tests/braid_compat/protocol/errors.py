@@ -21,13 +21,12 @@ def name_of(code: int) -> str:
 
 
 def values_of(message: Any, *suffixes: str) -> Iterator[Any]:
-    """The values of the fields whose names have one of these endings, at any depth."""
+    """The values of the fields whose names have one of these endings, at any depth. A structure's own fields precede those of its parts."""
     if isinstance(message, dict):
-        for name, value in message.items():
+        yield from (value for name, value in message.items() if name.endswith(suffixes) and not isinstance(value, (dict, list)))
+        for value in message.values():
             if isinstance(value, (dict, list)):
                 yield from values_of(value, *suffixes)
-            elif name.endswith(suffixes):
-                yield value
     elif isinstance(message, list):
         for element in message:
             yield from values_of(element, *suffixes)
