@@ -6,11 +6,11 @@ import json
 import shutil
 import time
 import unittest
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 
 from authorization.access_calls import acl, acl_filter
 from braid_compat.client.cleanup import quota_change, quota_filter
-from harness.broker import PATIENCE_SECONDS, PROGRAM, TEST_DEFAULTS, BraidProcess, eventually, run
+from harness.broker import PATIENCE_SECONDS, PROGRAM, TEST_DEFAULTS, BraidProcess, Broker, eventually, run
 from harness.cluster_admin import Admin
 from harness.disks import BATCH, MIB, STORAGE_ERROR, fill, small_disk, until_refused
 from harness.group_calls import GroupClient, refusal
@@ -28,10 +28,10 @@ COORDINATOR_NOT_AVAILABLE, TOPIC = 15, 2
 
 
 class SmallVolume(unittest.TestCase):
-    def prepare(self, size_mib: int, program: str = PROGRAM, has_logins: bool = False) -> None:
+    def prepare(self, size_mib: int, program: str = PROGRAM, has_logins: bool = False, more: Mapping[str, object] | None = None) -> None:
         self.disk, self.port, self.commits = self.enterContext(small_disk(size_mib)), reserve_port(), 0
         settings = {**TEST_DEFAULTS, **ON, "log.dirs": self.disk / "data", "listeners": f"PLAINTEXT://{HOST}:{self.port}", "log.retention.ms": -1,
-                    "group.initial.rebalance.delay.ms": 0}
+                    "group.initial.rebalance.delay.ms": 0, **(more or {})}
         if has_logins:
             self.login_port = reserve_port()
             settings |= {**AUTHORIZER, "super.users": "User:ANONYMOUS", "delegation.token.secret.key": SECRET,
@@ -158,6 +158,26 @@ class Reserve(SmallVolume):
         self.assertEqual((deleted["error_code"], len(deleted["matching_acls"])), (0, 1))
         self.assertEqual(first_error(self.admin.call("alter_user_scram_credentials", 0, deletions=[user])), 0)
         self.assertEqual(first_error(alice.call("expire_delegation_token", 2, hmac=token["hmac"], expiry_time_period_ms=-1)), 0)
+
+    def test_a_mirror_revokes_a_right_although_the_grant_beside_it_is_refused(self) -> None:
+        def principals() -> set[str]:
+            return {each["principal"] for resource in self.admin.call("describe_acls", 3, **acl_filter())["resources"] for each in resource["acls"]}
+
+        secured = {**AUTHORIZER, "super.users": "User:ANONYMOUS"}
+        source = self.enterContext(Broker(secured))
+        theirs, newcomer = Admin(source.port), "u" * 200
+        self.assertEqual(first_error(theirs.call("create_acls", 3, creations=[acl("u" * 100, "Read Topic", "orders")])), 0)
+        self.prepare(64, more=secured | {"mirror.bootstrap.servers": f"{HOST}:{source.port}", "mirror.acls.enable": "true",
+                                         "mirror.refresh.interval.ms": 100})
+        eventually(principals, "the first ACL to be copied")
+        self.assertEqual(until_refused(self.client, "large"), STORAGE_ERROR)
+        eventually(lambda: "warnings" in json.loads(get(self.broker, "/readyz")[1]), "the full disk to be noticed")
+        self.assertEqual(next(filter(None, (self.set_quota("c", 1e6) for _ in range(5000))), 0), STORAGE_ERROR)
+        self.assertEqual(first_error(theirs.call("create_acls", 3, creations=[acl(newcomer, "Read Topic", "orders")])), 0)
+        self.assertEqual(first_error(theirs.call("delete_acls", 3, filters=[acl_filter() | {"principal_filter": f"User:{'u' * 100}"}])), 0)
+        eventually(lambda: not principals(), "the revoked ACL to be deleted")
+        self.assertEqual(self.admin.delete("large"), 0)
+        eventually(lambda: principals() == {f"User:{newcomer}"}, "the new ACL to be copied")
 
     def assert_cleaner_keeps_space(self, write: Callable[[], int]) -> None:
         """Repeats `write`, which returns an error code, until the full disk refuses it for good."""

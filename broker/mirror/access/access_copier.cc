@@ -8,6 +8,7 @@
 #include "broker/mirror/access/access_plan.h"
 #include "broker/mirror/status/causes.h"
 #include "protocol/base/utf8.h"
+#include "storage/errors.h"
 
 namespace braid::broker {
 namespace {
@@ -51,10 +52,11 @@ boost::asio::awaitable<MirrorError> AccessCopier::copy() {
   Listing listing;
   const auto read = [&] { listing = read_source(); };
   co_await link_.run(read);
+  Changes changes = Changes::kAll;
   for (bool is_done = false; !is_done;) {
     image = context_.metadata.state().image();
     Step step;
-    const auto job = [&] { step = plan(listing, *image); };
+    const auto job = [&] { step = plan(listing, *image, changes); };
     co_await link_.run(job);
     if (step.records.empty()) break;
     bool is_current = false;
@@ -64,8 +66,13 @@ boost::asio::awaitable<MirrorError> AccessCopier::copy() {
       return is_current ? step.records : MetadataDecision();
     };
     const protocol::Result<void> committed = co_await context_.metadata.commit(decide);
-    if (committed.has_error())
-      co_return mirror_error(MirrorCause::kLocalUnavailable, commit_error_message(committed.error()));
+    if (committed.has_error()) {
+      MirrorError error = mirror_error(MirrorCause::kLocalUnavailable, commit_error_message(committed.error()));
+      if (changes == Changes::kRevocations || committed.error() != storage::StorageErrc::disk_full) co_return error;
+      keep_worse(listing.error, error);
+      changes = Changes::kRevocations;
+      continue;
+    }
     if (!is_current)
       co_return mirror_error(MirrorCause::kLocalUnavailable, "ACLs or quotas are being changed on Braid");
     for (const auto& [message, item] : step.logged) log(LogLevel::kInfo, "security", message, {{"item", item}});
@@ -112,11 +119,11 @@ Outcome<std::set<std::string>> AccessCopier::read_topic_names() {
   return names;
 }
 
-AccessCopier::Step AccessCopier::plan(const Listing& listing, const MetadataImage& image) {
+AccessCopier::Step AccessCopier::plan(const Listing& listing, const MetadataImage& image, Changes changes) {
   Step step;
   std::size_t bytes = 0;
   std::set<std::string> skipped;
-  const auto take = [&](const auto& difference, std::string_view message, const std::string& text) {
+  const auto take = [&](const auto& difference, bool revokes, std::string_view message, const std::string& text) {
     std::string item = protocol::to_valid_utf8(text, kMirrorMessageBytesMax);
     if (!difference.obstacle.empty()) {
       if (skipped.size() < kMirrorLoggedSkipsMax && skipped.insert(item).second && !skipped_.contains(item))
@@ -124,17 +131,18 @@ AccessCopier::Step AccessCopier::plan(const Listing& listing, const MetadataImag
             {{"item", item}, {"detail", std::string(difference.obstacle)}});
     } else if (bytes >= kMirrorAccessBytesPerCommit) {
       step.is_last = false;
-    } else {
+    } else if (revokes || changes == Changes::kAll) {
       bytes += step.records.emplace_back(record_of_difference(difference)).size();
       step.logged.emplace_back(message, std::move(item));
     }
   };
   if (listing.acls)
     for (const AclDifference& each : compare_acls(*listing.acls, image, listing.topics))
-      take(each, each.is_removal ? "the mirror deleted an ACL" : "the mirror copied an ACL", acl_text(each.acl));
+      take(each, each.is_removal && each.acl.permission == AclPermission::kAllow,
+           each.is_removal ? "the mirror deleted an ACL" : "the mirror copied an ACL", acl_text(each.acl));
   if (listing.quotas)
     for (const QuotaDifference& each : compare_quotas(*listing.quotas, image))
-      take(each, each.limit ? "the mirror copied a quota" : "the mirror deleted a quota",
+      take(each, /*revokes=*/false, each.limit ? "the mirror copied a quota" : "the mirror deleted a quota",
            fmt::format("{} {}{}", each.entity, each.key, each.limit ? fmt::format("={}", *each.limit) : ""));
   if (listing.error.empty()) skipped_.clear();
   if (skipped_.size() < kMirrorLoggedSkipsMax) skipped_.merge(skipped);

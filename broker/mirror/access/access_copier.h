@@ -43,6 +43,8 @@ class AccessCopier {
     std::set<std::string> topics = {};  // read with the ACLs
     MirrorError error = {};
   };
+  /// A full disk refuses a commit with any addition, which must not keep a revoked right in force.
+  enum class Changes : std::uint8_t { kAll, kRevocations };
   /// As many changes as fit into one commit.
   struct Step {
     MetadataDecision records = {};
@@ -54,7 +56,7 @@ class AccessCopier {
   // These run on the link's thread.
   Listing read_source();
   Outcome<std::set<std::string>> read_topic_names();
-  Step plan(const Listing& listing, const MetadataImage& image);
+  Step plan(const Listing& listing, const MetadataImage& image, Changes changes);
 
   const MirrorContext& context_;
   const bool copies_acls_;
