@@ -30,7 +30,8 @@ inline constexpr std::size_t kPartitionsExaminedPerStepMax = 8192;
 /// A snapshot of more partitions, ACLs and configured resources than this is encoded on another thread than the lane's.
 inline constexpr std::size_t kSnapshotItemsOnLaneMax = 2048;
 
-/// Keeps a decision about many partitions below half of etcd's request limit of 1.5 MiB.
-inline constexpr std::size_t kPartitionChangesPerCommitMax = 4096;
+/// Every broker applies a decision about this many partitions in one turn of its lane, which should stay near 20 ms.
+/// The decision is also far below etcd's request limit of 1.5 MiB.
+inline constexpr std::size_t kPartitionChangesPerCommitMax = 1024;
 
 }  // namespace braid::broker
