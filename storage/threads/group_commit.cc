@@ -17,14 +17,16 @@ bool GroupCommit::gathers(Instant now, Appends appends) {
   if (const std::optional<std::int64_t> queued = std::exchange(queued_at_sync_, std::nullopt))
     expect_returns(now, *queued);
   const std::int64_t pending = appends.durable_batches - started_.durable_batches;
-  if (pending > 0 && pending < expected_ && now < gather_until_) {
+  const std::int64_t pending_bytes = appends.end.value - started_.end.value;
+  if (pending > 0 && pending < expected_ && now < gather_until_ && pending_bytes <= kGatherBytesMax) {
     if (!pending_before_wait_) pending_before_wait_ = pending;
     return true;
   }
+  if (!pending_before_wait_ && now >= gather_until_) has_seen_overlap_ = false;  // those clients have not returned
   judge_wait(pending);
   if (pending > 0) expected_ = 0;
   batches_ = pending;
-  bytes_ = appends.end.value - started_.end.value;
+  bytes_ = pending_bytes;
   started_ = appends;
   started_at_ = now;
   return false;

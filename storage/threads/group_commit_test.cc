@@ -152,6 +152,45 @@ TEST(GroupCommit, BoundsTheWaitOnAStalledDisk) {
   EXPECT_EQ(Model({.clients = 2, .gap = 1s, .commit = 2s}, true).run().wait_max, kGatherTimeMax);
 }
 
+/// Three commits of 4 ms. Half of the last one's eight batches have arrived during the one before.
+class AfterOverlappingWrites : public testing::Test {
+ protected:
+  AfterOverlappingWrites() {
+    group_commit_.set_concurrent(true);
+    for (const std::int64_t queued_batches : {0, 4, 0}) {
+      EXPECT_FALSE(gathers_after_append(4));
+      commit(queued_batches);
+    }
+  }
+
+  bool gathers_after_append(std::int64_t durable_batches, std::int64_t bytes = 1024) {
+    appends_.durable_batches += durable_batches;
+    appends_.end.value += bytes;
+    return group_commit_.gathers(now_, appends_);
+  }
+  void commit(std::int64_t queued_batches) {
+    now_ += 4ms;
+    group_commit_.synced(appends_.durable_batches += queued_batches);
+  }
+
+  GroupCommit group_commit_{{}, LogPosition{0}};
+  GroupCommit::Appends appends_;
+  Instant now_{};
+};
+
+TEST_F(AfterOverlappingWrites, MuchDataEndsTheWait) {
+  EXPECT_TRUE(gathers_after_append(1));
+  EXPECT_FALSE(gathers_after_append(0, kGatherBytesMax));
+}
+
+TEST_F(AfterOverlappingWrites, ALaterLoneWriterNeverWaits) {
+  EXPECT_FALSE(gathers_after_append(0, 0));
+  now_ += 1s;
+  EXPECT_FALSE(gathers_after_append(8));
+  commit(0);
+  EXPECT_FALSE(gathers_after_append(1));
+}
+
 TEST(GroupCommit, DecidesWhoFsyncs) {
   struct Case {
     const char* name;
