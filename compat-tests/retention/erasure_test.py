@@ -59,11 +59,11 @@ class Erasure(unittest.TestCase):
                 self.write(topic, f"key-of-{topic}".encode(), f"secret-of-{topic}".encode())
         self.write("kept", b"stays", b"public")
 
-    def grep(self, needle, pattern="*"):
+    def grep(self, needle, pattern="*", folder=""):
         """An IndexFile is sparse, and these few entries follow its 20 MB of slots."""
         time.sleep(0.05)  # callers poll
         found = []
-        for path in self.directory.rglob(pattern):
+        for path in (self.directory / folder).rglob(pattern):
             with contextlib.suppress(FileNotFoundError, IsADirectoryError), path.open("rb") as file:
                 is_index = path.parent.name == "index"
                 file.seek(20_000_000 if is_index else 0)
@@ -91,6 +91,8 @@ class Erasure(unittest.TestCase):
         compacted = {"cleanup.policy": "compact", "delete.retention.ms": 0, "max.compaction.lag.ms": 1000}
         self.assertEqual(self.admin.configure(TOPIC, "compacted", compacted), 0)
         self.assertEqual(self.admin.delete("deleted"), 0)
+        # Beside many topics, polling their segments too would slow down the erasure.
+        eventually(lambda: not self.grep(b"secret-of-", folder="shard-0/commitlog"), "the CommitLog to be erased")
         eventually(lambda: not self.grep(b"secret-of-") and not self.grep(b"key-of-"), "the records to be erased")
         for topic in topics:
             eventually(lambda topic=topic: not self.grep(index_hash(topic, f"key-of-{topic}"), "index/*"), f"the key hash of {topic} to be erased")
