@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from braid_compat.checks.context import Context, errors_in, only
 from braid_compat.checks.core.samples import noise
-from braid_compat.checks.groups import REBALANCING, Group, Member, settle
+from braid_compat.checks.groups import REBALANCING, SESSION_MS, Group, Member, settle
 from braid_compat.checks.offsets import NO_OFFSET, commit, commit_body, expect_accepted, expect_committed
 from braid_compat.checks.scenario import Feature
 from braid_compat.checks.topics import create_topic, require_deletion
@@ -23,10 +23,10 @@ HEARTBEAT_SECONDS = 0.1
 UNREPORTED_LIMIT_BYTES = 280_000  # a quarter of it is still more than a length of 16 bits can express
 
 
-def settled_group(context: Context, member_count: int, topic: str | None = None) -> Group:
+def settled_group(context: Context, member_count: int, topic: str | None = None, session_ms: int = SESSION_MS) -> Group:
     group = Group(context, topic or create_topic(context, 3))
     for _ in range(member_count):
-        group.add()
+        group.add(session_ms=session_ms)
     settle(group)
     return group
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from braid_compat.checks.context import Context, errors_in, only
+from braid_compat.checks.context import Context, Failure, errors_in, only
 from braid_compat.checks.core.samples import noise
 from braid_compat.checks.offsets import commit, expect_committed, new_group_id
 from braid_compat.checks.partitions import expect_end, expect_log, expect_logs, produce, produce_body, read, some_records, write, write_each
@@ -62,7 +62,10 @@ def expect_gone(context: Context, *names: str) -> None:
                                                           if each["name"] in names], [])
 
     for node in context.cluster.brokers:
-        context.eventually(lambda node=node: is_gone(node))  # type: ignore[misc]
+        try:
+            is_gone(node)
+        except Failure:  # the timeout begins only now, because one list of many topics may take all of it
+            context.eventually(lambda node=node: is_gone(node))  # type: ignore[misc]
 
 
 def configs_of(context: Context, name: str, keys: list[str] | None = None) -> dict[str, Fields]:

@@ -35,6 +35,7 @@ from braid_compat.protocol.records import Record, encode_batch, now_ms
 
 ID_VERSIONS = {"fetch": 13}
 DELETION_WAIT_MS = 1500
+DELETION_SESSION_MS = 300_000  # a member sends no heartbeats while every broker lists its topics, which is slow if there are many
 SUFFIXES = ("0", "-0", ".x")
 MISSING = ("UNKNOWN_TOPIC_OR_PARTITION", "UNKNOWN_TOPIC_ID", "NOT_LEADER_OR_FOLLOWER", "INCONSISTENT_TOPIC_ID")  # each makes a client refresh its metadata
 
@@ -56,7 +57,7 @@ def commits(context: Context) -> None:
     doomed, (kept,) = create_partitions(context, 2), create_partitions(context, 1)
     name, stopped = doomed[0][0], new_group_id(context)
     with context.set_up("joining a group"):
-        active = settled_group(context, 1, name)
+        active = settled_group(context, 1, name, DELETION_SESSION_MS)
     write_each(context, {each: some_records(5) for each in (*doomed, kept)})
     commit(context, stopped, dict.fromkeys((*doomed, kept), 5))
     active.members[0].commit(dict.fromkeys((*doomed, kept), 5))
