@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <cstdio>
 #include <cstdlib>
 #include <map>
@@ -69,11 +70,12 @@ TEST(ClusterSimulationSeed, DeterminesTheWholeRun) {
   EXPECT_EQ(simulate_cluster(run).journal, journal);
 }
 
-/// A seed whose first episode has found a bug.
+/// A seed whose last episode, which has these faults, has found a bug.
 struct KnownCase {
   const char* name;
   std::uint64_t seed;
   std::vector<ClusterFaultKind> faults;
+  std::size_t episode_count = 1;
 };
 
 class ClusterSimulationCase : public testing::TestWithParam<KnownCase> {};
@@ -81,13 +83,14 @@ INSTANTIATE_TEST_SUITE_P(Known, ClusterSimulationCase,
                          testing::Values(KnownCase{"isolated_coordinator", 22, {kCutFromBoth}},
                                          KnownCase{"empty_disk_after_long_outage", 144, {kLongOutage, kEmptiedDisk}},
                                          KnownCase{"return_after_long_absence", 6, {kLongAbsence}},
-                                         KnownCase{"one_link_after_the_other", 393, {kCutLink, kCutLink}}),
+                                         KnownCase{"one_link_after_the_other", 393, {kCutLink, kCutLink}},
+                                         KnownCase{"hand_over_from_a_slow_disk", 696513756, {kSlowDisk}, 2}),
                          [](const auto& each) { return std::string(each.param.name); });
 
 TEST_P(ClusterSimulationCase, EndsWithoutAViolation) {
-  const ClusterRun run = ClusterRun::draw(GetParam().seed, 1);
+  const ClusterRun run = ClusterRun::draw(GetParam().seed, GetParam().episode_count);
   for (const ClusterFaultKind kind : GetParam().faults)
-    ASSERT_GE(std::ranges::count(run.episodes[0].faults, kind, &ClusterFault::kind),
+    ASSERT_GE(std::ranges::count(run.episodes.back().faults, kind, &ClusterFault::kind),
               std::ranges::count(GetParam().faults, kind))
         << "the seed no longer draws these faults, so the case needs another one";
   Counts counts;

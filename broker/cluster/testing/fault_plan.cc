@@ -104,7 +104,9 @@ class FaultPlanner {
   bool is_tolerated(const ClusterFault& fault) const {
     using enum ClusterFaultKind;
     if (fault.kind == kCutLink) return fault.peer != fault.broker;
-    if (fault.kind == kClockAhead) return std::ranges::count(plan_.faults, kClockAhead, &ClusterFault::kind) == 0;
+    // The partial correction of a slow clock is one of retention.md's exceptions.
+    if (fault.kind == kClockAhead || fault.kind == kClockBehind)
+      return std::ranges::count(plan_.faults, fault.kind, &ClusterFault::kind) == 0;
     const bool loses_data = fault.kind == kEmptiedDisk || (fault.kind == kPowerLoss && scenario_.flush_mode == "async");
     return !loses_data || (fault.broker == plan_.victim && scenario_.replication_mode != "async");
   }

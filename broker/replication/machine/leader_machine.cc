@@ -16,12 +16,24 @@
 namespace braid::broker {
 namespace {
 
-storage::Offset end_held_by_isr(const TrackedReplica& replica) {
-  storage::Offset end = replica.acknowledged_end();
+/// The part of the log up to `end` that all in-sync followers have acknowledged.
+storage::Offset end_held_by_followers(const TrackedReplica& replica, storage::Offset end) {
   for (const FollowerProgress& follower : replica.term.followers)
     if (counts_as_in_sync(replica.state, replica.proposal.isr, follower.broker))
       end = std::min(end, follower.acked_end);
   return end;
+}
+
+storage::Offset end_held_by_isr(const TrackedReplica& replica) {
+  return end_held_by_followers(replica, replica.acknowledged_end());
+}
+
+/// A leader that hands over because its disk is slow does not wait for that disk. Its successor has the whole log, and
+/// the producers repeat the requests that are still waiting.
+bool has_drained(const TrackedReplica& replica, bool is_slow) {
+  const bool hands_over = replica.anticipates_hand_over() || replica.state.phase == PartitionPhase::kHandingOver;
+  const storage::Offset end = replica.term.end;
+  return end_held_by_followers(replica, is_slow && hands_over ? end : replica.acknowledged_end()) == end;
 }
 
 /// Replicas that are being added do not vote. The leader must hold the records too, because it serves them.
@@ -109,12 +121,13 @@ std::optional<ReplicaProposal::Kind> LeaderMachine::step(TrackedReplica& replica
     if (follower.commit_due) send_commit(replica, follower);
   }
   // Only this leader's proposals can have added members to the ISR since its own state, and it counts those.
+  const bool is_slow = context_.table.slow_latency_ms(replica) > 0;
   if (replica.anticipates_hand_over())
-    return end_held_by_isr(replica) == replica.term.end ? std::optional(ReplicaProposal::Kind::kDrained) : std::nullopt;
+    return has_drained(replica, is_slow) ? std::optional(ReplicaProposal::Kind::kDrained) : std::nullopt;
   if (should_resign(replica)) return ReplicaProposal::Kind::kResign;
   review_isr(replica);
   if (!replica.proposal.isr.empty()) return ReplicaProposal::Kind::kChangeIsr;
-  if (replica.state.phase != PartitionPhase::kServing && end_held_by_isr(replica) == replica.term.end)
+  if (replica.state.phase != PartitionPhase::kServing && has_drained(replica, is_slow))
     return ReplicaProposal::Kind::kDrained;
   replica.proposal.successor = better_leader(context_, replica);
   if (replica.proposal.successor != kNoBroker) return ReplicaProposal::Kind::kHandOver;
