@@ -12,6 +12,15 @@
 namespace braid::storage {
 namespace {
 
+/// With many partitions a round takes a second. The jobs then get this many times as long, up to the maximum.
+constexpr std::int64_t kJobTimePerRoundTime = 3;
+constexpr std::int64_t kJobTimeMsMax = 5000;
+/// Moves for space or erasure must keep their pace beside many compacted topics, which always have work.
+constexpr int kRequiredMoveStepsPerTurn = 3;
+
+}  // namespace
+namespace {
+
 using Severity = CleanerHost::Severity;
 
 }  // namespace
@@ -47,16 +56,21 @@ void Cleaner::run() {
 }
 
 Result<void> Cleaner::tick() {
-  TRY_DO(run_round_if_due());
+  std::int64_t check_at_ms = 0;
+  const auto check = [&]() -> Result<void> {
+    const std::int64_t began_ms = uptime_ms();
+    TRY_DO(run_round_if_due());
+    const std::int64_t share_ms = std::min(kJobTimePerRoundTime * (uptime_ms() - began_ms), kJobTimeMsMax);
+    check_at_ms = uptime_ms() + std::max(schedule_.tick_interval_ms(), share_ms);
+    return protocol::ok();
+  };
+  TRY_DO(check());
   if (!has_work()) return protocol::ok();
-  // Counted from the end of a round, so that slow rounds leave time for the jobs.
-  std::int64_t checked_at_ms = uptime_ms();
   while (has_work() || access_.is_throttled()) {
     TRY_DO(access_.is_throttled() ? access_.pause_for_throttle() : run_step());
-    if (uptime_ms() - checked_at_ms < schedule_.tick_interval_ms()) continue;
+    if (uptime_ms() < check_at_ms) continue;
     TRY_DO(publish_status());
-    TRY_DO(run_round_if_due());
-    checked_at_ms = uptime_ms();
+    TRY_DO(check());
   }
   return publish_status();
 }
@@ -72,8 +86,12 @@ Result<void> Cleaner::run_step() {
   do {
     turn_ = (turn_ + 1) % jobs_.size();
   } while (!jobs_[turn_]->has_work());
-  access_.begin_step();
-  TRY_DO(access_.contain(jobs_[turn_]->step(grace_.now_ms()), jobs_[turn_]->activity()));
+  CleanerJob& job = *jobs_[turn_];
+  int steps = &job == &relocation_ && planning_.plan().kind == MoveKind::kRequired ? kRequiredMoveStepsPerTurn : 1;
+  do {
+    access_.begin_step();
+    TRY_DO(access_.contain(job.step(grace_.now_ms()), job.activity()));
+  } while (--steps > 0 && relocation_.has_planned_work() && !access_.is_throttled());
   if (work_done() > before) schedule_.request_round();
   return access_.contain(access_.sweep(), "deleting relocated segments");
 }

@@ -22,7 +22,8 @@ inline constexpr std::size_t kSurveyedPerAllocation = 8192;
 /// While no topic depends on routine rounds, the pause between them counts once for each this many partitions, which
 /// keeps them below 1 % of a core.
 inline constexpr std::int64_t kPartitionsPerBackoff = 16'384;
-/// Scattered records wait for a survey by at most a millisecond for each this many partitions.
+/// Deletions, finished work and scattered records wait for a survey by at most a millisecond for each this many
+/// partitions.
 inline constexpr std::int64_t kSurveyedPartitionsPerMs = 4;
 
 /// Records that expire within this time are not worth a copy, even if they are scattered or keep second copies.

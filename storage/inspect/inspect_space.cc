@@ -59,7 +59,9 @@ SpaceReport load_space(RelocatingStore& store, InspectOutput& out) {
     partition.spans = store.table().spans(id);
     survey.push_back(std::move(partition));
   }
-  return report_space(survey, files);
+  SpaceReport report = report_space(survey, files);
+  add_topics_of_files(survey, report);
+  return report;
 }
 
 /// A file, or the segments of a topic, with bytes of records that are no longer served.

@@ -51,20 +51,22 @@ std::int64_t CleanerSchedule::until_compaction_ms(const Observation& seen, const
   return wait_until(later_by(compaction_at_ms_, pause_ms), seen.uptime_ms);
 }
 
-// Beside many quiet partitions, is_scatter_due() asks for more bytes than a burst may bring.
-std::int64_t CleanerSchedule::until_scatter_ms(const Observation& seen, const Plan& plan) const {
+// A survey costs as much for one event as for all, so frequent events share one. Otherwise, with many partitions, the
+// surveys would leave no time for the jobs.
+std::int64_t CleanerSchedule::until_events_ms(const Observation& seen, const Plan& plan) const {
   const Traffic& traffic = seen.traffic;
-  if (traffic.is_relocating || traffic.tail_bytes == 0 ||
-      traffic.appended.small - round_small_bytes_ < traffic.tail_bytes / 2)
-    return INT64_MAX;
+  const bool has_changed = is_requested_ || seen.deletions != deletions_;
+  if (has_changed && seen.disk.eager) return 0;
+  // Beside many quiet partitions, is_scatter_due() asks for more bytes than a burst may bring.
+  const bool has_burst = !traffic.is_relocating && traffic.tail_bytes > 0 &&
+                         traffic.appended.small - round_small_bytes_ >= traffic.tail_bytes / 2;
+  if (!has_changed && !has_burst) return INT64_MAX;
   return wait_until(round_at_ms_ + plan.memory.partition_count / kSurveyedPartitionsPerMs, seen.uptime_ms);
 }
 
 std::int64_t CleanerSchedule::idle_ms(const Observation& seen, const Plan& plan) const {
-  if (is_requested_ || plan.rolls || seen.deletions != deletions_ || is_recovering(seen, plan) ||
-      is_urgent(seen.traffic, plan))
-    return 0;
-  return std::min({until_retention_ms(seen, plan), until_compaction_ms(seen, plan), until_scatter_ms(seen, plan),
+  if (plan.rolls || is_recovering(seen, plan) || is_urgent(seen.traffic, plan)) return 0;
+  return std::min({until_retention_ms(seen, plan), until_compaction_ms(seen, plan), until_events_ms(seen, plan),
                    wait_until(plan.next_plan_ms, seen.now_ms)});
 }
 

@@ -45,13 +45,13 @@ class CleanerSchedule {
   std::int64_t idle_ms(const Observation& seen, const Plan& plan) const;
   /// Returns nullopt if no round is due. Otherwise the returned checks count as done.
   std::optional<Checks> begin_round(const Observation& seen, const Plan& plan);
-  /// Makes a round due at the next tick, for example because moved records may have left a file free.
+  /// Makes a round due soon, for example because moved records may have left a file free.
   void request_round() { is_requested_ = true; }
 
  private:
   std::int64_t until_retention_ms(const Observation& seen, const Plan& plan) const;
   std::int64_t until_compaction_ms(const Observation& seen, const Plan& plan) const;
-  std::int64_t until_scatter_ms(const Observation& seen, const Plan& plan) const;
+  std::int64_t until_events_ms(const Observation& seen, const Plan& plan) const;
 
   CleanerSettings settings_;
   std::optional<std::int64_t> retention_at_ms_;      // uptime of the latest check

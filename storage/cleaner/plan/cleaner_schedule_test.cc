@@ -49,8 +49,8 @@ TEST_F(CleanerScheduleTest, RunsEachCheckAtItsIntervalOfUptime) {
 
 TEST_F(CleanerScheduleTest, RoutineRoundsAreFurtherApartWithManyPartitionsUnlessOneIsCompacted) {
   schedule.configure({.initial_delay_ms = INT64_MAX, .retention_interval_ms = INT64_MAX, .backoff_ms = 15'000});
-  plan.memory.partition_count = 100'000;
   tick(0);
+  plan.memory.partition_count = 100'000;
   EXPECT_EQ(tick(89), "none");
   EXPECT_EQ(tick(90), "round compaction");
   plan.memory.has_timed_compactions = true;
@@ -84,6 +84,19 @@ TEST_F(CleanerScheduleTest, FollowsADeletionARequestOrARollWithOneRound) {
   EXPECT_EQ(tick(4), "none");
   plan.rolls = true;
   EXPECT_EQ(tick(5), "round");
+}
+
+TEST_F(CleanerScheduleTest, EventsShareARoundBesideManyPartitionsUnlessTheDiskIsNearlyFull) {
+  tick(30);
+  plan.memory.partition_count = 100'000;
+  ++seen.deletions;
+  schedule.request_round();
+  EXPECT_EQ(tick(54), "none");
+  EXPECT_EQ(tick(55), "round");
+  seen.disk.eager = true;
+  EXPECT_EQ(tick(56), "none");
+  ++seen.deletions;
+  EXPECT_EQ(tick(57), "round");
 }
 
 TEST_F(CleanerScheduleTest, KeepsTheTimesThatThePlanAsksFor) {

@@ -58,7 +58,6 @@ SpaceReport report_space(const Survey& survey, std::span<const SharedFile> files
         report.files[files[index].position] = {files[index], sums[index].user_bytes + sums[index].internal_bytes};
     dead_below.push_back(dead_below.back() + (use.file.active ? 0 : use.dead_bytes()));
   }
-  const bool has_merged = std::ranges::any_of(sums, &FileSums::is_merged);
   std::map<SpaceReport::Topic*, std::vector<PinnedRange>> pinned;
   for (const SurveyedPartition& partition : survey) {
     SpaceReport::Topic& topic = report.topics[partition.topic_name];
@@ -68,13 +67,20 @@ SpaceReport report_space(const Survey& survey, std::span<const SharedFile> files
       topic.dead_bytes += span.dead_bytes.value_or(0);
       if (span.place == Span::Place::kRelocated) topic.relocated_bytes += span.bytes;
       const auto [begin, end] = file_indexes_of(span, files);
-      if (begin == end) continue;
-      ranges.push_back({begin, end, span.files});
-      if (!has_merged) report.files[*span.log_file].topics[partition.topic_name] += span.bytes + span.framing_bytes;
+      if (begin != end) ranges.push_back({begin, end, span.files});
     }
   }
   for (auto& [topic, ranges] : pinned) topic->pinned_bytes = sum_pinned_bytes(ranges, dead_below);
   return report;
+}
+
+void add_topics_of_files(const Survey& survey, SpaceReport& report) {
+  for (const SurveyedPartition& partition : survey) {
+    for (const Span& span : partition.spans) {
+      const auto use = span.log_file ? report.files.find(*span.log_file) : report.files.end();
+      if (use != report.files.end()) use->second.topics[partition.topic_name] += span.bytes + span.framing_bytes;
+    }
+  }
 }
 
 std::int64_t bytes_to_delete(const Survey& survey, std::span<const SharedFile> files, const Shortage& shortage) {

@@ -21,7 +21,7 @@ struct SpaceReport {
   struct LogFile {
     SharedFile file = {};
     std::int64_t live_bytes = 0;                      // with entry headers
-    std::map<std::string, std::int64_t> topics = {};  // live bytes by topic, unless the survey has merged spans
+    std::map<std::string, std::int64_t> topics = {};  // live bytes by topic; see add_topics_of_files()
 
     std::int64_t dead_bytes() const { return file.disk_bytes() > live_bytes ? file.disk_bytes() - live_bytes : 0; }
   };
@@ -31,6 +31,8 @@ struct SpaceReport {
 };
 
 SpaceReport report_space(const Survey& survey, std::span<const SharedFile> files);
+/// Only for a survey without merged spans.
+void add_topics_of_files(const Survey& survey, SpaceReport& report);
 
 /// What a disk that refuses records lacks.
 struct Shortage {

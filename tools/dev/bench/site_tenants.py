@@ -162,7 +162,8 @@ class Tenants:
                 producers.write_line(ERASURE)
             report = json.loads(producers.output())
         self._scrape()
-        stored = sum(offset for _, offset in end_offsets(client, first_partitions(self.names)).values()) - len(self.names)
+        with Client(self.braid.port) as fresh:  # the erasure may outlast connections.max.idle.ms
+            stored = sum(offset for _, offset in end_offsets(fresh, first_partitions(self.names)).values()) - len(self.names)
         if stored != report["records"]:
             raise Failed(f"the topics gained {stored} records, but {report['records']} were acknowledged")
         return {**{f"{phase}: write {name}, ms": value for phase in (STEADY, ERASURE) for name, value in report["latency_ms"][phase].items()},
