@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "broker/replication/machine/limits.h"
@@ -25,13 +26,24 @@ std::int32_t slow_latency_of(const ReplicatorContext& context, const TrackedRepl
   return follower == replica.term.followers.end() ? 0 : follower->slow_latency_ms;
 }
 
-/// The broker's latest latency counts as well, because its disk may have become slow only just after the other one.
-bool is_much_faster(const ReplicatorContext& context, const TrackedReplica& replica, BrokerId broker, BrokerId slow) {
+/// The broker's longest recent wait for its disk. It is negative if there was none, and unset if the broker is not
+/// heard.
+std::optional<std::int64_t> recent_latency_ms(const ReplicatorContext& context, const TrackedReplica& replica,
+                                              BrokerId broker) {
   const StreamStatus* const status = status_of(context, broker);
-  if ((status == nullptr && broker != context.self) || slow_latency_of(context, replica, broker) > 0) return false;
+  if (status == nullptr && broker != context.self) return std::nullopt;
   const DiskLatencies latencies = status != nullptr ? status->latencies : context.table.latencies();
-  const std::int64_t latency_ms = std::max(replica.state.fsync ? latencies.fsync_ms : latencies.write_ms, 0);
-  return kSlowLatencyFactor * latency_ms < slow_latency_of(context, replica, slow);
+  return replica.state.fsync ? latencies.fsync_ms : latencies.write_ms;
+}
+
+/// The recent latencies count as well. The broker's disk may have become slow only just after the other one, and a disk
+/// counts as slow for a while after it has recovered.
+bool is_much_faster(const ReplicatorContext& context, const TrackedReplica& replica, BrokerId broker, BrokerId slow) {
+  const std::optional<std::int64_t> latency_ms = recent_latency_ms(context, replica, broker);
+  if (!latency_ms || slow_latency_of(context, replica, broker) > 0) return false;
+  const std::int64_t slow_ms = recent_latency_ms(context, replica, slow).value_or(-1);
+  if (slow_ms >= 0 && 2 * slow_ms < kSlowLatencyMin.count()) return false;
+  return kSlowLatencyFactor * std::max<std::int64_t>(*latency_ms, 0) < slow_latency_of(context, replica, slow);
 }
 
 bool can_take_over(const ReplicatorContext& context, const PartitionState& state, const FollowerProgress& follower) {
