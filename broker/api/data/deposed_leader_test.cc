@@ -77,6 +77,16 @@ TEST_F(DeposedLeader, FailsAllPipelinedRequestsBeforeTheirFsync) {
   EXPECT_EQ(node_.waiting_answers(), 0U) << "each request has one response";
 }
 
+TEST_F(DeposedLeader, RefusesATransactionalBatchWithoutAskingItsCoordinator) {
+  set_status({.has_enough_replicas = false, .replicates_synchronously = true, .requires_fsync = true});
+  const protocol::Bytes batch =
+      batch_of_values({"a"}, {.producer_id = 7, .producer_epoch = 0, .base_sequence = 0, .transactional = true});
+  const std::uint64_t request =
+      node_.send(produce_frame(batch, {.version = kVersion, .acks = kAcksAll, .transactional_id = "unknown"}));
+  run_ready_jobs(node_);
+  EXPECT_EQ(result_of(request), ErrorCode::kNotEnoughReplicas);
+}
+
 TEST_F(DeposedLeader, AShrunkIsrFailsOnlyTheRequestsThatNeedIt) {
   const std::uint64_t for_all = send(kAcksAll);
   const std::uint64_t for_leader = send(kAcksLeader);

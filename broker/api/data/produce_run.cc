@@ -156,7 +156,7 @@ bool ProduceRun::validate(LoopTools& tools, const Permissions& permissions) {
 }
 
 boost::asio::awaitable<void> ProduceRun::verify_transaction() {
-  return broker::verify_transaction(node_, *transactional_id_, version_, batches_);
+  return broker::verify_transaction(node_, *transactional_id_, version_, required_acks(), batches_);
 }
 
 Partition* ProduceRun::find_partition(const ProduceBatch& batch) const {

@@ -41,7 +41,7 @@ void expect_retry(PartitionRegistry& registry, Partition& partition, const Produ
 }  // namespace
 
 boost::asio::awaitable<void> verify_transaction(Node& node, std::string_view transactional_id, std::int16_t version,
-                                                std::span<ProduceBatch> batches) {
+                                                Acks acks, std::span<ProduceBatch> batches) {
   const auto transaction_version = version >= kImplicitAddFrom ? TransactionVersion::kV2 : TransactionVersion::kV1;
   std::optional<ProducerIdentity> producer;
   std::vector<TransactionTarget> targets;
@@ -55,8 +55,14 @@ boost::asio::awaitable<void> verify_transaction(Node& node, std::string_view tra
       co_return;
     }
     producer = writer;
-    const Partition* const partition = node.registry.find(batch.topic->id, batch.result->index);
+    Partition* const partition = node.registry.find(batch.topic->id, batch.result->index);
     if (partition == nullptr || !partition->is_writable()) continue;
+    // A leader that lacks its followers may not reach the coordinator either, so its refusal does not wait for that.
+    if (const auto accepted = partition->check_writable(acks); accepted.has_error()) {
+      batch.reject(to_kafka(accepted.error()));
+      expect_retry(node.registry, *partition, batch);
+      continue;
+    }
     batch.guard.emplace(*partition, writer.id, transaction_version, node.transactions.markers().skipped());
     if (const auto checked = batch.guard->check(*partition, writer.epoch); checked.has_error())
       reject_unverified(batch, to_kafka(checked.error()), version);

@@ -86,6 +86,7 @@ void ClusterFaults::inject() {
 void ClusterFaults::begin(const ClusterFault& fault) {
   using enum ClusterFaultKind;
   count_event(fault.name(), fault.text());
+  if (silences_a_machine(fault)) cluster_.progress.note_silent_machine();
   BrokerMachine& machine = cluster_.machines.at(fault.broker);
   if (fault.kind == kCleanStop) machine.stop();
   if (fault.kind == kKill) machine.kill();

@@ -33,13 +33,12 @@ bool must_serve(const ClusterScenario& scenario, std::vector<ClusterFault> begun
   return false;
 }
 
-/// Clients notice a machine that stops responding only through their own timeouts.
+}  // namespace
+
 bool silences_a_machine(const ClusterFault& fault) {
   using enum ClusterFaultKind;
   return fault.kind == kPause || fault.kind == kPowerLoss || fault.kind == kClusterCrash;
 }
-
-}  // namespace
 
 std::optional<std::chrono::milliseconds> promised_pause_max(const ClusterScenario& scenario, const FaultPlan& plan,
                                                             std::chrono::milliseconds time) {

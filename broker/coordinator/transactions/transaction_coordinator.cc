@@ -107,6 +107,9 @@ asio::awaitable<TransactionCoordinator::Outcome> TransactionCoordinator::decide(
         decision.next && decision.next->is_prepared() && input.current != nullptr && input.current->is_active();
     if (decision.next && !ends_open && !access.log->admits_commit())
       co_return Outcome{ErrorCode::kCoordinatorNotAvailable};
+    // The client would keep retrying here, although a successor may have ended the transaction.
+    if (!decision.next && decision.error == ErrorCode::kConcurrentTransactions && !access.log->has_enough_replicas())
+      co_return Outcome{ErrorCode::kCoordinatorNotAvailable};
     const Partition& log = access.log->partition();
     if (decision.is_rejection() && log.has_other_replicas()) {  // a successor may know a newer state
       const ErrorCode error = co_await access.log->confirm_leadership(id, until);

@@ -131,6 +131,10 @@ void PipelinedProducer::complete(const std::shared_ptr<Batch>& batch, const Batc
   const bool follows_a_failure =
       result.error_code == kOutOfOrderSequenceNumber && batch->sequence != queue.acknowledged_end;
   if (!protocol::is_retriable(result.error_code) && !follows_a_failure && error_ == kNone) error_ = result.error_code;
+  // While it waited at a silent leader, later batches have pushed it out of the five that the successor remembers. It
+  // fails at the delivery timeout, as with Kafka.
+  if (follows_a_failure && batch->sequence < queue.acknowledged_end && client_.context().progress.has_silent_machine())
+    error_ = kRequestTimedOut;
   batch->retry_at = virtual_now() + batch->retries.next();
 }
 
