@@ -166,9 +166,10 @@ TEST_F(ClusterRecords, APassOverAllPartitionsNeverGoesBack) {
   // The records are not applied, so a pass that began anew each time would never get beyond its first commit.
   PartitionCursor cursor;
   std::vector<std::vector<MetadataRecord>> commits;
-  for (const std::int32_t next : {4096, 8192, 0}) {
+  for (std::size_t done = 0; done < 10'000;) {
     commits.push_back(reconcile_cluster(*state_.image(), &cursor));
-    EXPECT_EQ(cursor.index, next);
+    done += kPartitionChangesPerCommitMax;
+    EXPECT_EQ(cursor.index, done < 10'000 ? static_cast<std::int32_t>(done) : 0);
   }
   EXPECT_TRUE(cursor.at_start());
   for (const auto& records : commits) apply(records);
@@ -206,7 +207,8 @@ TEST_F(ClusterRecords, TenThousandPartitionsAndTheirFailoverStayCompact) {
   EXPECT_LT(create("orders", 10'000), 50'000U);
   set_alive(2, false);
   std::size_t bytes = 0;
-  for (int commit = 0; commit < 4; ++commit) bytes += apply(reconcile_cluster(*state_.image()));
+  for (std::size_t commit = 0; commit < 2 + 10'000 / kPartitionChangesPerCommitMax; ++commit)
+    bytes += apply(reconcile_cluster(*state_.image()));
   EXPECT_LT(bytes, 50'000U);
   EXPECT_TRUE(reconcile_cluster(*state_.image()).empty());
   std::set<const PartitionState*> states;
