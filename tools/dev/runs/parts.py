@@ -274,10 +274,8 @@ ROTATION = {
                                                            "OnBraid", is_timed=True, BRAID_QUIET_TOPICS="30000", BRAID_LAYOUT=layout)
        for layout in ("hybrid", "shared-log")},
     **{f"30,000 topics beside each feature, {layout}": features_beside_quiet_topics(layout) for layout in ("hybrid", "shared-log")},
-    # After all brokers have been killed, two busy cores need about a minute to elect the leaders of so many partitions.
     "30,000 topics beside the soak": with_new_seeds(script("every feature at once beside 30,000 quiet topics, under faults for 30 minutes",
-                                                           "history/soak_test.py", is_timed=True, BRAID_SOAK_FAULTS="1", BRAID_QUIET_TOPICS="30000",
-                                                           BRAID_TIMEOUT_FACTOR="3")),
+                                                           "history/soak_test.py", is_timed=True, BRAID_SOAK_FAULTS="1", BRAID_QUIET_TOPICS="30000")),
     "replication simulation": simulated_clusters("simulated clusters", "run", 10_000),
     "tiering simulation": simulated_clusters("simulated clusters with a bucket", "run-tiered", 5000),
     "frames": with_new_seeds(script("a million bad frames", "frames/frames_test.py", BRAID_RANDOM_FRAMES="1000000")),
