@@ -5,18 +5,27 @@
 #include <atomic>
 #include <cstdlib>
 #include <filesystem>
+#include <mutex>
 #include <system_error>
 #include <utility>
 
 namespace braid::broker {
 namespace {
 
+constexpr int kRemovalAttemptsMax = 100;
+
 std::atomic<const EphemeralDirectory*> live_ephemeral_directory = nullptr;
 
+/// At std::quick_exit the other threads still create and rename files, which makes an attempt fail.
 void remove_ephemeral_directory() {
+  static std::mutex mutex;  // the process must not end while another thread removes the directory
+  const std::scoped_lock lock(mutex);
   const EphemeralDirectory* const directory = live_ephemeral_directory.exchange(nullptr);
-  std::error_code ignored;  // what is left is in the way of nobody
-  if (directory != nullptr) std::filesystem::remove_all(directory->path(), ignored);
+  for (int attempt = 0; directory != nullptr && attempt < kRemovalAttemptsMax; ++attempt) {
+    std::error_code error;
+    std::filesystem::remove_all(directory->path(), error);
+    if (!error) return;
+  }
 }
 
 }  // namespace
