@@ -105,6 +105,8 @@ class LeadershipEdit {
         if (electing() && std::ranges::find(state_.votes, sender, &ReplicaVote::broker) == state_.votes.end())
           add_vote({sender, proposal.vote.adopted_epoch, proposal.vote.end_offset}, proposal.refusal.divergent_epoch);
         break;
+      case ReplicaProposal::Kind::kRestarted:  // reconcile() has handled it
+        break;
       case ReplicaProposal::Kind::kDamaged:
         release_for_repair(sender);
         break;

@@ -118,6 +118,7 @@ struct ReplicaProposal {
     kResign,         // leader: it cannot reach the brokers in `unreachable`
     kHandOver,       // leader: `successor` would serve the partition better
     kVote,           // any replica
+    kRestarted,      // any replica: the state does not account for its broker's restart yet
     kDamaged,        // any replica: it found a corrupt batch and wants to copy it again
     kOutdated,       // follower: its log cannot catch up, and must be replaced
     kRefusal,        // follower: the leader has lost committed records

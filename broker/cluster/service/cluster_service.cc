@@ -159,6 +159,7 @@ asio::awaitable<Result<ClusterStep>> ClusterService::step() {
   } else if (!raise_feature_level(*metadata_.image()).empty()) {
     done = co_await commit_feature_level();
   } else if (oldest_lease_holder(holders_) == own_.id) {
+    if (controller_.is_reconciling()) first_registration_.fire();  // the elections need this broker's votes
     const auto stepped = co_await controller_.step(holders_);
     co_return stepped;
   } else {

@@ -24,6 +24,9 @@ class ControllerRole {
   /// Fences nobody for this long. When etcd expires all leases at once, the others need time to register again too.
   void suspend_fencing(std::chrono::seconds duration) { fence_from_ = clock_.now() + duration; }
 
+  /// Whether it has begun to reconcile the partitions, and needs more steps to reach the last.
+  bool is_reconciling() const { return !reconcile_from_.at_start(); }
+
   /// Commits the most urgent decision. `holders` must outlive the call.
   boost::asio::awaitable<protocol::Result<ClusterStep>> step(const LeaseHolders& holders);
 

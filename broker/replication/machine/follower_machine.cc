@@ -424,7 +424,7 @@ protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const S
 
 protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const StreamHandOver& request) {
   replica.proposal.relayed = {request.partition_epoch, request.is_drained, request.leaves_isr};
-  context_.table.push(ReplicaTable::List::kProposing, replica);
+  context_.table.push_proposer(replica, context_.host);
   return protocol::ok();
 }
 

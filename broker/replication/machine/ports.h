@@ -30,6 +30,11 @@ struct ReplicatorSettings {
   std::int64_t minor_bytes = 64 << 10;               // so few bytes, whatever they are, excuse no slow wait
 };
 
+/// The classes take turns in proposing, so that a partition in use does not queue behind thousands of idle ones.
+inline constexpr std::size_t kActivityClasses = 8;
+/// The first classes are those of partitions that clients are probably waiting for.
+inline constexpr std::size_t kBusyActivityClasses = 3;
+
 struct CatchUpRange {
   ReplicaKey key = {};
   storage::Offset from = {};
@@ -154,6 +159,8 @@ class ReplicatorHost {
   virtual bool rewrites_records(const ReplicaKey& key) const = 0;
   /// Whether the partition's leader sends requests to the leaders of other partitions, or gets them from those.
   virtual bool hosts_coordinator(const ReplicaKey& key) const = 0;
+  /// Below kActivityClasses. Partitions that were last written about equally long ago are in the same class.
+  virtual std::size_t activity_class(const ReplicaKey& key) const = 0;
   /// Whether the broker leads any partition of the cluster.
   virtual bool leads_partitions(BrokerId broker) const = 0;
   /// Writes and fsyncs something on the metadata directory's disk. Always leads to a later call of

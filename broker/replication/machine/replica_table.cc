@@ -6,11 +6,14 @@
 #include <cstdint>
 #include <iterator>
 #include <optional>
+#include <utility>
 
 namespace braid::broker {
 namespace {
 
 std::uint8_t bit_of(ReplicaTable::List list) { return static_cast<std::uint8_t>(1U << static_cast<unsigned>(list)); }
+
+constexpr std::uint8_t kProposerBit = 0x80;  // above those of the lists
 
 }  // namespace
 
@@ -39,13 +42,32 @@ void ReplicaTable::push(List list, TrackedReplica& replica) {
   lists_[static_cast<std::size_t>(list)].push_back(replica.key);
 }
 
-TrackedReplica* ReplicaTable::pop(List list) {
-  std::deque<ReplicaKey>& keys = lists_[static_cast<std::size_t>(list)];
+TrackedReplica* ReplicaTable::pop(List list) { return pop_from(lists_[static_cast<std::size_t>(list)], bit_of(list)); }
+
+void ReplicaTable::push_proposer(TrackedReplica& replica, const ReplicatorHost& host) {
+  if ((replica.lists & kProposerBit) != 0) return;
+  replica.lists |= kProposerBit;
+  proposers_.at(host.activity_class(replica.key)).push_back(replica.key);
+}
+
+TrackedReplica* ReplicaTable::pop_proposer() {
+  for (std::size_t tried = 0; tried < kActivityClasses; ++tried) {
+    const std::size_t turn = std::exchange(next_class_, (next_class_ + 1) % kActivityClasses);
+    if (TrackedReplica* const replica = pop_from(proposers_[turn], kProposerBit)) return replica;
+  }
+  return nullptr;
+}
+
+bool ReplicaTable::has_proposers() const {
+  return std::ranges::any_of(proposers_, [](const auto& keys) { return !keys.empty(); });
+}
+
+TrackedReplica* ReplicaTable::pop_from(std::deque<ReplicaKey>& keys, std::uint8_t bit) {
   while (!keys.empty()) {
     TrackedReplica* replica = find(keys.front());
     keys.pop_front();
-    if (replica == nullptr || (replica->lists & bit_of(list)) == 0) continue;  // it was removed in the meantime
-    replica->lists ^= bit_of(list);
+    if (replica == nullptr || (replica->lists & bit) == 0) continue;  // it was removed in the meantime
+    replica->lists ^= bit;
     return replica;
   }
   return nullptr;

@@ -27,11 +27,10 @@ std::int32_t lower_age_ms(std::int32_t first_ms, std::int32_t second_ms);
 class ReplicaTable {
  public:
   enum class List : std::uint8_t {
-    kChanged,    // to be examined in the next flush
-    kTimed,      // at the next tick
-    kBlocked,    // when the log has progressed
-    kProposing,  // its proposal has yet to be taken
-    kReview,     // an event has affected all replicas, of which each flush examines a part
+    kChanged,  // to be examined in the next flush
+    kTimed,    // at the next tick
+    kBlocked,  // when the log has progressed
+    kReview,   // an event has affected all replicas, of which each flush examines a part
   };
   struct KeyHash {
     std::size_t operator()(const ReplicaKey& key) const noexcept;
@@ -49,6 +48,12 @@ class ReplicaTable {
   void changed(TrackedReplica& replica) { push(List::kChanged, replica); }
   /// Moves a list's first replicas to kChanged.
   void wake(List list, std::size_t count_max = SIZE_MAX);
+
+  /// Queues the replica in its activity class until its proposal is taken, unless it is queued already.
+  void push_proposer(TrackedReplica& replica, const ReplicatorHost& host);
+  /// Takes from each activity class in turn. Returns null if no replica is queued.
+  TrackedReplica* pop_proposer();
+  bool has_proposers() const;
 
   /// Records that the log is corrupt at `offset`. Returns false if damage at or below it is already known.
   bool note_damage(TrackedReplica& replica, storage::Offset offset);
@@ -104,11 +109,14 @@ class ReplicaTable {
     std::int64_t shared_bytes = 0;  // of all batches so far
   };
 
+  TrackedReplica* pop_from(std::deque<ReplicaKey>& keys, std::uint8_t bit);
   LogWaits& log_of(storage::LogPosition position);
   void release(WaitQueue& queue);
 
   Replicas replicas_;
-  std::array<std::deque<ReplicaKey>, 5> lists_;
+  std::array<std::deque<ReplicaKey>, 4> lists_;
+  std::array<std::deque<ReplicaKey>, kActivityClasses> proposers_;
+  std::size_t next_class_ = 0;
   std::deque<LogWaits> logs_;  // by number
   std::uint64_t last_generation_ = 0;
 };

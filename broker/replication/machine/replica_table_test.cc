@@ -2,8 +2,10 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <vector>
 
 #include "broker/replication/testing/replicator_fixture.h"
 
@@ -40,6 +42,30 @@ TEST(ReplicaTable, BatchesThatWereFsyncedEarlierDoNotMakeTheFsyncOfACopySlow) {
     }
     EXPECT_EQ(table.has_slow_log(), !is_copy);
   }
+}
+
+TEST(ReplicaTable, ABusyPartitionIsElectedAfterARestartBeforeMostIdleOnes) {
+  constexpr std::int32_t kIdleCount = 100;
+  const ReplicaKey busy{{}, ReplicatorFixture::kFirstBusyIndex};
+  ReplicatorFixture broker;
+  const auto expect_early_proposal = [&](const PartitionState& state, ReplicaProposal::Kind kind,
+                                         std::size_t later_count) {
+    for (std::int32_t index = 0; index < kIdleCount; ++index) broker.replicator.update({{}, index}, state);
+    broker.replicator.update(busy, state);
+    broker.wait({});
+    const std::vector<ReplicaProposal> first = broker.replicator.take_proposals(2);
+    const auto found = std::ranges::find(first, busy, &ReplicaProposal::key);
+    ASSERT_NE(found, first.end());
+    EXPECT_EQ(found->kind, kind);
+    EXPECT_EQ(broker.replicator.take_proposals(SIZE_MAX).size(), later_count);
+  };
+  const BrokerIds both{ReplicatorFixture::kSelf, ReplicatorFixture::kPeer};
+  PartitionState state{.replicas = both, .isr = both, .broker_epoch = 0, .leader = both[0]};
+  expect_early_proposal(state, ReplicaProposal::Kind::kRestarted, 0);
+  state.broker_epoch = state.leader_epoch = state.partition_epoch = 1;
+  state.leader = kNoBroker;
+  state.phase = PartitionPhase::kElecting;
+  expect_early_proposal(state, ReplicaProposal::Kind::kVote, kIdleCount - 1);
 }
 
 TEST(ReplicaTable, ANewStreamReopensManySessionsInSeveralFlushes) {

@@ -74,7 +74,8 @@ struct Replicator::Parts {
     if (replica.awaits_files) return propose(replica, std::nullopt);
     std::optional<Kind> kind;
     switch (replica.term.role) {
-      case Role::kNone:
+      case Role::kNone:  // the controller reconciles all partitions, but in the order of their names
+        if (context.host.activity_class(replica.key) < kBusyActivityClasses) propose(replica, Kind::kRestarted);
         return;
       case Role::kVoter:
         return propose(replica, step_voter(replica));
@@ -135,7 +136,7 @@ struct Replicator::Parts {
     context.table.push(List::kTimed, replica);
     if (!is_new && context.now < replica.proposal.repeat_at) return;
     replica.proposal.repeat_at = context.now + kReplicaRetryDelay;
-    if (!leader.relay(replica, *kind)) context.table.push(List::kProposing, replica);
+    if (!leader.relay(replica, *kind)) context.table.push_proposer(replica, context.host);
   }
 
   void end_sessions(BrokerId peer) {
@@ -356,7 +357,7 @@ std::vector<ReplicaProposal> Replicator::take_proposals(std::size_t count_max) {
   ReplicatorContext& context = parts_->context;
   std::vector<ReplicaProposal> proposals;
   while (proposals.size() < count_max) {
-    TrackedReplica* replica = context.table.pop(Parts::List::kProposing);
+    TrackedReplica* replica = context.table.pop_proposer();
     if (replica == nullptr) break;
     if (auto relayed = parts_->take_relayed(*replica)) {
       proposals.push_back(*std::move(relayed));
@@ -384,7 +385,7 @@ std::vector<ReplicaProposal> Replicator::take_proposals(std::size_t count_max) {
   return proposals;
 }
 
-bool Replicator::has_proposals() const { return !parts_->context.table.empty(Parts::List::kProposing); }
+bool Replicator::has_proposals() const { return parts_->context.table.has_proposers(); }
 
 void Replicator::connected(BrokerId peer, BrokerEpoch epoch) {
   parts_->context.peers[peer] = {.epoch = epoch};

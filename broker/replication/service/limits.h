@@ -1,10 +1,17 @@
 #pragma once
 
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 
 namespace braid::broker {
+
+/// The times since a partition's last record that separate the activity classes. Coordinators' partitions and those
+/// that were never written have a class each.
+inline constexpr std::array<std::chrono::minutes, 5> kIdleTimeClassBounds{
+    std::chrono::minutes{2}, std::chrono::minutes{10}, std::chrono::hours{1}, std::chrono::hours{6},
+    std::chrono::hours{48}};
 
 /// What a full socket does not take is copied into buffers of this size.
 inline constexpr std::size_t kStreamSendBufferBytes = std::size_t{64} << 10;

@@ -146,7 +146,8 @@ void ReplicationService::start(BrokerEpoch epoch, std::function<asio::io_context
   follow_brokers();
   load_watermarks();
   copies_.find_existing();
-  for (const auto& topic : image_->by_id) follow_topic(nullptr, *topic);
+  // Proposals follow this order. A commit that changes neighbours copies few nodes of the indexes by name.
+  for (const auto& topic : image_->by_name) follow_topic(nullptr, *topic);
   copies_.remove_unclaimed();
   remembered_.clear();
   std::vector<ReplicaKey> hosted;
@@ -262,6 +263,20 @@ bool ReplicationService::rewrites_records(const ReplicaKey& key) const {
 // The leader of a schedule topic delivers its records to the leaders of the target.
 bool ReplicationService::hosts_coordinator(const ReplicaKey& key) const {
   return rewrites_records(key) || logs_.replica(key).partition().settings().schedule.has_value();
+}
+
+std::size_t ReplicationService::activity_class(const ReplicaKey& key) const {
+  static_assert(kIdleTimeClassBounds.size() + 3 == kActivityClasses);
+  if (hosts_coordinator(key)) return 0;
+  const Partition& partition = logs_.replica(key).partition();
+  const storage::Offset end = partition.view().end;
+  if (end.value == 0) return kActivityClasses - 1;  // it may be new
+  const std::int64_t now_ms = lane_.clock().wall_now().milliseconds;
+  const auto is_idle_for = [&](std::chrono::milliseconds time) {
+    return partition.store().log().find_time(partition.place().stored, now_ms - time.count()) >= end;
+  };
+  return 1 + static_cast<std::size_t>(std::ranges::partition_point(kIdleTimeClassBounds, is_idle_for) -
+                                      kIdleTimeClassBounds.begin());
 }
 
 bool ReplicationService::leads_partitions(BrokerId broker) const {

@@ -83,6 +83,7 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
   ThrottledSides throttled(const ReplicaKey& key, BrokerId follower) const override;
   bool rewrites_records(const ReplicaKey& key) const override;
   bool hosts_coordinator(const ReplicaKey& key) const override;
+  std::size_t activity_class(const ReplicaKey& key) const override;
   bool leads_partitions(BrokerId broker) const override;
   void probe_disk() override;
   void role_changed(const ReplicaKey& key, const ReplicaDuty& duty) override { logs_.replica(key).set_duty(duty); }

@@ -16,6 +16,7 @@ namespace braid::broker {
 
 /// One replica of [0, 10) whose changes are only counted, and durable at once.
 struct ReplicatorFixture final : ReplicaLogs, ReplicaFiles, ReplicatorHost, BrokerStatuses {
+  static constexpr std::int32_t kFirstBusyIndex = 100'000;  // partitions from here on are busy
   static constexpr BrokerId kSelf = 1;
   static constexpr BrokerId kPeer = 2;
   static constexpr storage::LeaderEpoch kEpoch{5};
@@ -97,6 +98,9 @@ struct ReplicatorFixture final : ReplicaLogs, ReplicaFiles, ReplicatorHost, Brok
   ThrottledSides throttled(const ReplicaKey&, BrokerId) const override { return {}; }
   bool rewrites_records(const ReplicaKey&) const override { return false; }
   bool hosts_coordinator(const ReplicaKey&) const override { return has_coordinator; }
+  std::size_t activity_class(const ReplicaKey& key) const override {
+    return key.index >= kFirstBusyIndex ? 0 : kBusyActivityClasses;
+  }
   bool leads_partitions(BrokerId) const override { return true; }
   void probe_disk() override { ++probes; }
   void role_changed(const ReplicaKey&, const ReplicaDuty& changed) override { duty = changed; }

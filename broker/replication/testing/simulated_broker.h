@@ -157,6 +157,9 @@ class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses, Simul
   void close(BrokerId peer, std::string_view reason) override;
   ThrottledSides throttled(const ReplicaKey& key, BrokerId follower) const override;
   bool rewrites_records(const ReplicaKey& key) const override { return key.index == 0 && !world_.is_tiered; }
+  std::size_t activity_class(const ReplicaKey& key) const override {
+    return static_cast<std::size_t>(key.index) * 2 % kActivityClasses;
+  }
   bool hosts_coordinator(const ReplicaKey& key) const override { return key.index == 0; }
   bool leads_partitions(BrokerId broker) const override { return world_.metadata[version_].leads_partitions(broker); }
   void probe_disk() override { is_probing_ = true; }
