@@ -154,6 +154,7 @@ void ClusterMember::report_disk() {
   // Brokers compare only their writes, so a hung read is never taken for a shared stall.
   const bool is_shared =
       monitor.state() == DiskState::kHung && !monitor.has_hung_read() && !replication_.health().stalls_alone;
+  service_.report_log_wait(replication_.health().is_slow, replication_.health().longest_wait);
   service_.report_disk(parts_.directories.disk_state(), is_shared);
 }
 

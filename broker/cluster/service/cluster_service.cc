@@ -232,6 +232,26 @@ void ClusterService::report_to_lease_guard() {
   lease_guard_.report({wants_lease() ? leases_.id() : 0, renewed_at_, lane_.clock().now()});
 }
 
+void ClusterService::report_log_wait(bool is_slow, std::chrono::nanoseconds longest_wait) {
+  const auto image = metadata_.image();
+  const std::chrono::milliseconds timeout(image->broker->integer("disk.stall.timeout.ms"));
+  if (!is_slow && !is_isolated_alone()) {
+    hand_over_was_late_ = false;
+  } else if (!hand_over_was_late_ && std::max(longest_wait, backend_.apply_time()) >= timeout) {
+    hand_over_is_late_ = hand_over_was_late_ = true;
+  }
+  // Without etcd or another broker, nobody would fence it.
+  hand_over_is_late_ =
+      hand_over_is_late_ && !backend_.error() && holders_.size() > holders_.count(own_.id) && shares_an_isr(*image);
+}
+
+/// If all brokers are isolated, they keep their partitions, and none is a better target for clients.
+bool ClusterService::is_isolated_alone() const {
+  const auto cluster = metadata_.image()->cluster;
+  return own_.status.isolated &&
+         std::ranges::any_of(silent_peers_, [&](BrokerId id) { return !cluster->status(id).isolated; });
+}
+
 void ClusterService::report_disk(DiskState disk, bool is_shared) {
   const auto image = metadata_.image();
   const bool cannot_write = disk == DiskState::kHung || disk == DiskState::kUnwritable ||
@@ -246,10 +266,12 @@ void ClusterService::report_disk(DiskState disk, bool is_shared) {
     work_.fire();
   }
   const bool has_peers = holders_.size() > holders_.count(own_.id);
-  const bool withdraws = cannot_write && (withdrawing_ || (has_peers && !is_shared && !is_irreplaceable(*image)));
+  const bool withdraws =
+      hand_over_is_late_ || (cannot_write && (withdrawing_ || (has_peers && !is_shared && !is_irreplaceable(*image))));
   if (std::exchange(withdrawing_, withdraws) != withdraws) {
+    const std::string_view cause = cannot_write ? "the disk accepts no writes" : "the disk is too slow for a hand-over";
     log(withdraws ? LogLevel::kWarning : LogLevel::kInfo, "cluster",
-        withdraws ? "the disk accepts no writes; giving up the lease and closing all connections"
+        withdraws ? fmt::format("{}; giving up the lease and closing all connections", cause)
                   : "the disk works; rejoining the cluster");
     leases_changed();
   }
@@ -324,10 +346,7 @@ std::vector<std::string_view> ClusterService::unready_reasons(const std::functio
   if ((!etcd_is_lost && !holds_lease()) || !image->cluster->status(own_.id).alive)
     reasons.emplace_back("the broker is fenced");
   if (own_.status.disk_full) reasons.emplace_back("the disk is full");
-  // If all brokers are isolated, they keep their partitions, and none is a better target for clients.
-  const auto has_contact = [&](BrokerId id) { return !image->cluster->status(id).isolated; };
-  if (own_.status.isolated && std::ranges::any_of(silent_peers_, has_contact))
-    reasons.emplace_back("no other broker is reachable");
+  if (is_isolated_alone()) reasons.emplace_back("no other broker is reachable");
   if (withdrawing_) reasons.emplace_back("the disk accepts no writes");
   if (own_.status.disk_full || withdrawing_) return reasons;
   caught_up_ = caught_up_ || (!withdrawn_ && !has_lagging_replica(*image, is_full));

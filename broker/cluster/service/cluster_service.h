@@ -44,6 +44,9 @@ class ClusterService {
   /// if it were stopping. One that cannot write at all cannot hand over either, and withdraws: it gives up its lease.
   /// `is_shared` keeps it from beginning to withdraw, because the disks of the other brokers do not work either.
   void report_disk(DiskState disk, bool is_shared);
+  /// Call it before report_disk(). A broker that should hand over, because it is slow or isolated, also withdraws if
+  /// its disk is too slow for that: if a log or the metadata has waited for disk.stall.timeout.ms.
+  void report_log_wait(bool is_slow, std::chrono::nanoseconds longest_wait);
   /// `silent` are the live brokers that this one does not hear, and `isolated` says that it hears none.
   void report_peers(BrokerIds silent, bool isolated);
   /// See BrokerStatus::impaired.
@@ -72,6 +75,7 @@ class ClusterService {
   void report_to_lease_guard();
   bool is_announced() const;
   bool holds_lease() const;
+  bool is_isolated_alone() const;
   void leases_changed();
 
   LaneServices& lane_;
@@ -96,7 +100,9 @@ class ClusterService {
   bool registered_ = false;
   bool caught_up_ = false;  // all replicas have been in sync since startup, or since the last fault
   bool shutting_down_ = false;
-  bool withdrawing_ = false;  // it wants no lease
+  bool hand_over_is_late_ = false;   // until it shares no ISR
+  bool hand_over_was_late_ = false;  // since it became slow or isolated, so that it withdraws only once
+  bool withdrawing_ = false;         // it wants no lease
   bool giving_up_lease_ = false;
   bool withdrawn_ = false;
   bool left_ = false;

@@ -35,8 +35,7 @@ BrokerStatus status_of_new_process(const ClusterImage& cluster, const BrokerRegi
 }
 
 bool has_handed_over(const MetadataImage& image) {
-  const auto waits = [&](const PartitionState& state) { return delays_shutdown(state, image.node_id, *image.cluster); };
-  return image.cluster->status(image.node_id).stopping && !any_local_replica(image, waits);
+  return image.cluster->status(image.node_id).stopping && !shares_an_isr(image);
 }
 
 bool is_needed_for_writes(const MetadataImage& image) {
@@ -44,12 +43,14 @@ bool is_needed_for_writes(const MetadataImage& image) {
       image, [&](const PartitionState& state) { return restart_stops_writes(state, image.node_id, *image.cluster); });
 }
 
+bool shares_an_isr(const MetadataImage& image) {
+  return any_local_replica(
+      image, [&](const PartitionState& state) { return delays_shutdown(state, image.node_id, *image.cluster); });
+}
+
 bool is_irreplaceable(const MetadataImage& image) {
   const auto leads = [&](const PartitionState& state) { return state.leader == image.node_id; };
-  const auto shares = [&](const PartitionState& state) {
-    return delays_shutdown(state, image.node_id, *image.cluster);
-  };
-  return !any_local_replica(image, shares) && any_local_replica(image, leads);
+  return !shares_an_isr(image) && any_local_replica(image, leads);
 }
 
 bool has_lagging_replica(const MetadataImage& image, const std::function<bool(const ReplicaKey&)>& is_full) {

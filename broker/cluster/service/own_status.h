@@ -17,6 +17,8 @@ BrokerStatus status_of_new_process(const ClusterImage& cluster, const BrokerRegi
 bool has_handed_over(const MetadataImage& image);
 /// Whether restart_stops_writes() holds for any partition.
 bool is_needed_for_writes(const MetadataImage& image);
+/// Whether this broker is in an ISR together with a broker that could take over.
+bool shares_an_isr(const MetadataImage& image);
 /// Whether fencing this broker would only take partitions offline, because it leads some and shares no ISR.
 bool is_irreplaceable(const MetadataImage& image);
 /// Whether this broker is outside the ISR of a partition that has a writable leader. New and offline replicas do not

@@ -79,15 +79,18 @@ struct KnownCase {
 };
 
 class ClusterSimulationCase : public testing::TestWithParam<KnownCase> {};
-INSTANTIATE_TEST_SUITE_P(Known, ClusterSimulationCase,
-                         testing::Values(KnownCase{"isolated_coordinator", 22, {kCutFromBoth}},
-                                         KnownCase{"empty_disk_after_long_outage", 144, {kLongOutage, kEmptiedDisk}},
-                                         KnownCase{"return_after_long_absence", 6, {kLongAbsence}},
-                                         KnownCase{"one_link_after_the_other", 393, {kCutLink, kCutLink}},
-                                         KnownCase{"hand_over_from_a_slow_disk", 696513756, {kSlowDisk}, 2},
-                                         KnownCase{"disk_that_has_recovered", 376200643, {kHungDisk, kSlowDisk}, 3},
-                                         KnownCase{"transaction_at_an_isolated_leader", 931499102, {kCutFromBoth}}),
-                         [](const auto& each) { return std::string(each.param.name); });
+INSTANTIATE_TEST_SUITE_P(
+    Known, ClusterSimulationCase,
+    testing::Values(KnownCase{"isolated_coordinator", 22, {kCutFromBoth}},
+                    KnownCase{"empty_disk_after_long_outage", 144, {kLongOutage, kEmptiedDisk}},
+                    KnownCase{"return_after_long_absence", 6, {kLongAbsence}},
+                    KnownCase{"one_link_after_the_other", 393, {kCutLink, kCutLink}},
+                    KnownCase{"hand_over_from_a_slow_disk", 696513756, {kSlowDisk}, 2},
+                    KnownCase{"disk_that_has_recovered", 376200643, {kHungDisk, kSlowDisk}, 3},
+                    KnownCase{"slow_disk_at_an_isolated_leader", 931499112, {kCutFromPeers, kSlowDisk}},
+                    KnownCase{"slow_disk_behind_a_broken_link", 838615787, {kCutLink, kSlowDisk}, 2},
+                    KnownCase{"transaction_at_an_isolated_leader", 931499102, {kCutFromBoth}}),
+    [](const auto& each) { return std::string(each.param.name); });
 
 TEST_P(ClusterSimulationCase, EndsWithoutAViolation) {
   const ClusterRun run = ClusterRun::draw(GetParam().seed, GetParam().episode_count);

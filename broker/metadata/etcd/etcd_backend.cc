@@ -212,8 +212,12 @@ asio::awaitable<protocol::Result<void>> EtcdBackend::apply(HistoryUpdate& update
   co_return copied;
 }
 
+std::chrono::nanoseconds EtcdBackend::apply_time() const {
+  return applying_since_ ? lane_.clock().now() - *applying_since_ : std::chrono::nanoseconds{};
+}
+
 bool EtcdBackend::is_stuck() const {
-  if (applying_since_ && lane_.clock().now() - *applying_since_ > kMetadataApplyTimeMax) return true;
+  if (apply_time() > kMetadataApplyTimeMax) return true;
   return error_ && error_ != make_error_code(MetadataErrc::unavailable);
 }
 

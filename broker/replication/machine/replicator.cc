@@ -461,8 +461,16 @@ void Replicator::request_purge(const ReplicaKey& key, storage::Offset end) {
 ReplicatorHealth Replicator::health() const {
   const MetadataFreshness& freshness = parts_->context.freshness;
   const StatusExchange& statuses = parts_->statuses;
-  return {freshness.state(),    freshness.reconnect_count(), statuses.is_slow(),           statuses.is_impaired(),
-          parts_->report_count, statuses.presumed_dead(),    parts_->stalls.stalls_alone()};
+  const DiskLatencies latencies = parts_->context.table.latencies();
+  const std::chrono::milliseconds longest_wait(std::max({latencies.write_ms, latencies.fsync_ms, 0}));
+  return {freshness.state(),
+          freshness.reconnect_count(),
+          statuses.is_slow(),
+          statuses.is_impaired(),
+          parts_->report_count,
+          statuses.presumed_dead(),
+          parts_->stalls.stalls_alone(),
+          longest_wait};
 }
 
 std::vector<ReportedLeader> Replicator::reported_leaders() const {
