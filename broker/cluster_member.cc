@@ -154,7 +154,8 @@ void ClusterMember::report_disk() {
   // Brokers compare only their writes, so a hung read is never taken for a shared stall.
   const bool is_shared =
       monitor.state() == DiskState::kHung && !monitor.has_hung_read() && !replication_.health().stalls_alone;
-  service_.report_log_wait(replication_.health().is_slow, replication_.health().longest_wait);
+  const ReplicatorHealth& health = replication_.health();
+  service_.report_log_wait(health.is_slow, health.longest_wait, health.longest_peer_wait);
   service_.report_disk(parts_.directories.disk_state(), is_shared);
 }
 

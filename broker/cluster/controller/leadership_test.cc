@@ -199,6 +199,18 @@ TEST(Leadership, ARestartIsUnsafeOnlyIfWaitingForAnotherReplicaWouldHelp) {
   EXPECT_FALSE(restart_stops_writes(cluster.state, 2, cluster));
 }
 
+TEST(Leadership, APartitionGoesOnWithoutABrokerOnlyIfEnoughOthersAreAlive) {
+  Fixture cluster(ReplicationMode::kSync);
+  EXPECT_TRUE(can_go_on_without(cluster.state, 1, cluster));
+  cluster.state.isr = {1, 2};
+  EXPECT_TRUE(can_go_on_without(cluster.state, 1, cluster)) << "the third replica can catch up";
+  cluster.brokers[3].stopping = true;
+  EXPECT_FALSE(can_go_on_without(cluster.state, 1, cluster));
+  const Fixture async(ReplicationMode::kAsync);
+  EXPECT_FALSE(can_go_on_without(async.state, async.state.leader, async));
+  EXPECT_TRUE(can_go_on_without(async.state, 3, async));
+}
+
 TEST(Leadership, AStoppingLeaderIsNeededUntilItHasDrained) {
   Fixture cluster(ReplicationMode::kSync);
   cluster.brokers[1].stopping = true;

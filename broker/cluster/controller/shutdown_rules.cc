@@ -45,6 +45,11 @@ bool delays_shutdown(const PartitionState& state, BrokerId broker, const BrokerS
   });
 }
 
+bool can_go_on_without(const PartitionState& state, BrokerId broker, const BrokerStatuses& brokers) {
+  if (state.mode == ReplicationMode::kAsync && state.leader == broker) return false;  // writes wait for its return
+  return has_enough_without(state, active_brokers_of(replicas_outside(state, state.adding), brokers), broker);
+}
+
 bool restart_stops_writes(const PartitionState& state, BrokerId broker, const BrokerStatuses& brokers) {
   if (!has_broker(state.isr, broker)) return false;
   BrokerIds staying = active_brokers_of(state.isr, brokers);

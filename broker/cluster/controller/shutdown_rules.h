@@ -19,4 +19,7 @@ bool delays_shutdown(const PartitionState& state, BrokerId broker, const BrokerS
 /// With too few of those, waiting would not make a restart safer.
 bool restart_stops_writes(const PartitionState& state, BrokerId broker, const BrokerStatuses& brokers);
 
+/// Whether the other live replicas could accept writes with acks=all if the broker crashed, once they are in sync.
+bool can_go_on_without(const PartitionState& state, BrokerId broker, const BrokerStatuses& brokers);
+
 }  // namespace braid::broker

@@ -232,17 +232,19 @@ void ClusterService::report_to_lease_guard() {
   lease_guard_.report({wants_lease() ? leases_.id() : 0, renewed_at_, lane_.clock().now()});
 }
 
-void ClusterService::report_log_wait(bool is_slow, std::chrono::nanoseconds longest_wait) {
+void ClusterService::report_log_wait(bool is_slow, std::chrono::nanoseconds own_wait,
+                                     std::chrono::nanoseconds peer_wait) {
   const auto image = metadata_.image();
-  const std::chrono::milliseconds timeout(image->broker->integer("disk.stall.timeout.ms"));
-  if (!is_slow && !is_isolated_alone()) {
-    hand_over_was_late_ = false;
-  } else if (!hand_over_was_late_ && std::max(longest_wait, backend_.apply_time()) >= timeout) {
-    hand_over_is_late_ = hand_over_was_late_ = true;
-  }
+  const bool should_hand_over = is_slow || is_isolated_alone();
+  if (!should_hand_over) hand_over_was_late_ = false;
+  const std::chrono::nanoseconds wait = std::max(own_wait, backend_.apply_time());
+  const bool becomes_late = should_hand_over && !hand_over_was_late_ && wait >= kLateHandOverWaitFactor * peer_wait &&
+                            wait >= std::chrono::milliseconds(image->broker->integer("disk.stall.timeout.ms"));
+  if (!hand_over_is_late_ && !becomes_late) return;
   // Without etcd or another broker, nobody would fence it.
-  hand_over_is_late_ =
-      hand_over_is_late_ && !backend_.error() && holders_.size() > holders_.count(own_.id) && shares_an_isr(*image);
+  const bool can_be_fenced = !backend_.error() && holders_.size() > holders_.count(own_.id);
+  hand_over_is_late_ = can_be_fenced && shares_an_isr(*image) && is_dispensable(*image);
+  hand_over_was_late_ = hand_over_was_late_ || hand_over_is_late_;
 }
 
 /// If all brokers are isolated, they keep their partitions, and none is a better target for clients.

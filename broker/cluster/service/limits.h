@@ -18,4 +18,7 @@ inline constexpr std::size_t kBrokersFencedAtOnceMax = 64;
 inline constexpr std::chrono::milliseconds kHandOverCheckInterval{20};
 inline constexpr std::chrono::microseconds kHandOverCheckIntervalPerPartition{2};
 
+/// A broker gives up its lease for a late hand-over only if it waits this many times as long for its disk as any peer.
+inline constexpr int kLateHandOverWaitFactor = 4;
+
 }  // namespace braid::broker

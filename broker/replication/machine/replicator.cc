@@ -461,8 +461,15 @@ void Replicator::request_purge(const ReplicaKey& key, storage::Offset end) {
 ReplicatorHealth Replicator::health() const {
   const MetadataFreshness& freshness = parts_->context.freshness;
   const StatusExchange& statuses = parts_->statuses;
-  const DiskLatencies latencies = parts_->context.table.latencies();
-  const std::chrono::milliseconds longest_wait(std::max({latencies.write_ms, latencies.fsync_ms, 0}));
+  const ReplicaTable& table = parts_->context.table;
+  const auto longest = [](const DiskLatencies& each) {
+    return std::chrono::milliseconds(std::max({each.write_ms, each.fsync_ms, 0}));
+  };
+  const std::chrono::milliseconds longest_wait =
+      longest(table.has_several_logs() ? DiskLatencies{} : table.latencies());
+  std::chrono::milliseconds longest_peer_wait{0};
+  for (const auto& [id, peer] : parts_->context.peers)
+    if (peer.status) longest_peer_wait = std::max(longest_peer_wait, longest(peer.status->latencies));
   return {freshness.state(),
           freshness.reconnect_count(),
           statuses.is_slow(),

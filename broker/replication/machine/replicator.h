@@ -20,13 +20,15 @@ class EpochConfirmer;
 /// What the Replicator has found out about its own broker.
 struct ReplicatorHealth {
   Freshness freshness = Freshness::kCurrent;
-  std::uint64_t reconnect_count = 0;          // see MetadataFreshness
-  bool is_slow = false;                       // a log is persistently much slower than those of other brokers
-  bool is_impaired = false;                   // see BrokerStatus::impaired
-  std::uint64_t report_count = 0;             // rises when Replicator::reported_leaders() gains or changes an entry
-  BrokerIds presumed_dead = {};               // they are not fenced yet, but no broker hears them
-  bool stalls_alone = false;                  // its disk is stalled, and that of some other broker may be working
-  std::chrono::milliseconds longest_wait{0};  // for a write or an fsync of a log, recently or now
+  std::uint64_t reconnect_count = 0;  // see MetadataFreshness
+  bool is_slow = false;               // a log is persistently much slower than those of other brokers
+  bool is_impaired = false;           // see BrokerStatus::impaired
+  std::uint64_t report_count = 0;     // rises when Replicator::reported_leaders() gains or changes an entry
+  BrokerIds presumed_dead = {};       // they are not fenced yet, but no broker hears them
+  bool stalls_alone = false;          // its disk is stalled, and that of some other broker may be working
+  /// For a write or an fsync, recently or now. It is 0 with several logs, of which the others may work.
+  std::chrono::milliseconds longest_wait{0};
+  std::chrono::milliseconds longest_peer_wait{0};  // as the peers have last reported it
 };
 
 /// Who leads a partition in place of this broker, according to a peer's newer metadata.
