@@ -12,15 +12,6 @@
 namespace braid::storage {
 namespace {
 
-/// With many partitions a round takes a second. The jobs then get this many times as long, up to the maximum.
-constexpr std::int64_t kJobTimePerRoundTime = 3;
-constexpr std::int64_t kJobTimeMsMax = 5000;
-/// Moves for space or erasure must keep their pace beside many compacted topics, which always have work.
-constexpr int kRequiredMoveStepsPerTurn = 3;
-
-}  // namespace
-namespace {
-
 using Severity = CleanerHost::Severity;
 
 }  // namespace

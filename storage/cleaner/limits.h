@@ -10,6 +10,12 @@ namespace braid::storage {
 inline constexpr std::int64_t kCleanerTickMs = 1000;
 inline constexpr std::int64_t kCleanerTickMsMin = 50;
 
+/// With many partitions a round takes a second. The jobs then get this many times as long, up to the maximum.
+inline constexpr std::int64_t kJobTimePerRoundTime = 3;
+inline constexpr std::int64_t kJobTimeMsMax = 5000;
+/// Moves for space or erasure must keep their pace beside many compacted topics, which always have work.
+inline constexpr int kRequiredMoveStepsPerTurn = 3;
+
 /// The cleaner polls for an fsync or for space in the log at this interval, for a minute at most.
 inline constexpr std::int64_t kCleanerPollMs = 2;
 inline constexpr int kCleanerPollsMax = 30'000;
