@@ -159,7 +159,7 @@ void MetadataState::put(TopicImage topic) {
   const auto shared = std::make_shared<const TopicImage>(std::move(topic));
   image.by_name.put(shared);
   image.by_id.put(shared);
-  image.by_metric_name.put(shared);
+  if (shared->name.find_first_of("._") != std::string::npos) image.by_metric_name.put(shared);  // no other collides
   if (shared->settings->view) image.views.put(shared);
   if (shared->settings->schedule) image.schedules.put(shared);
   if (shared->settings->tiering) image.tiered.put(shared);

@@ -151,6 +151,7 @@ class Soak(unittest.TestCase):
                           if len(each["isr_nodes"]) != (len(each["replica_nodes"]) if topic["name"].startswith(CLUSTER_ID) else 3) or each["leader_id"] <= 0]
             if quiet_count:
                 lagging.insert(0, f"{quiet_count} quiet topics on port {port}")
+                time.sleep(min(quiet_count / 2000, 3))  # listing all topics without a pause would take a fifth of the machine
             return not lagging
 
         try:

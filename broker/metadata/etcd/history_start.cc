@@ -128,7 +128,8 @@ std::vector<MetadataRecord> records_keeping_replicas(const MetadataState& own, c
 
 std::optional<std::string> find_topic_name_conflict(const MetadataImage& own, const MetadataImage& restored) {
   for (const auto& topic : own.by_name) {
-    const auto& other = restored.by_metric_name.find(topic->name);
+    const TopicImage* other = restored.find(topic->name);
+    if (other == nullptr) other = restored.by_metric_name.find(topic->name).get();
     if (other != nullptr && other->id != topic->id && hosts_a_partition(own, *topic)) return other->name;
   }
   return std::nullopt;

@@ -68,6 +68,18 @@ TEST(ReplicaTable, ABusyPartitionIsElectedAfterARestartBeforeMostIdleOnes) {
   expect_early_proposal(state, ReplicaProposal::Kind::kVote, kIdleCount - 1);
 }
 
+TEST(ReplicaTable, AQueuedVoteNeedsNoTimerAndIsRepeatedOnceItWasTaken) {
+  ReplicatorFixture broker;
+  const BrokerIds both{ReplicatorFixture::kSelf, ReplicatorFixture::kPeer};
+  broker.replicator.update({}, {.replicas = both, .isr = both, .broker_epoch = 1, .phase = PartitionPhase::kElecting});
+  broker.wait({});
+  broker.wait(kReplicaRetryDelay);
+  EXPECT_GT(broker.replicator.flush(broker.now), broker.now + kReplicaTick);
+  EXPECT_EQ(broker.replicator.take_proposals(SIZE_MAX).size(), 1);
+  broker.wait(kReplicaRetryDelay);
+  EXPECT_EQ(broker.replicator.take_proposals(SIZE_MAX).size(), 1);
+}
+
 TEST(ReplicaTable, ANewStreamReopensManySessionsInSeveralFlushes) {
   ReplicatorFixture broker;
   const BrokerIds both{ReplicatorFixture::kSelf, ReplicatorFixture::kPeer};

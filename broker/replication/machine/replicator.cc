@@ -133,8 +133,11 @@ struct Replicator::Parts {
   void propose(TrackedReplica& replica, std::optional<Kind> kind) {
     const bool is_new = std::exchange(replica.proposal.kind, kind) != kind;
     if (!kind) return;
-    context.table.push(List::kTimed, replica);
-    if (!is_new && context.now < replica.proposal.repeat_at) return;
+    const bool is_due = is_new || context.now >= replica.proposal.repeat_at;
+    // These stay valid until the state changes, so they need no timer while they queue, as all replicas may.
+    const bool stays_valid = kind == Kind::kRestarted || kind == Kind::kVote || kind == Kind::kChangeIsr;
+    if (!is_due || !stays_valid) context.table.push(List::kTimed, replica);
+    if (!is_due) return;
     replica.proposal.repeat_at = context.now + kReplicaRetryDelay;
     if (!leader.relay(replica, *kind)) context.table.push_proposer(replica, context.host);
   }
@@ -359,6 +362,7 @@ std::vector<ReplicaProposal> Replicator::take_proposals(std::size_t count_max) {
   while (proposals.size() < count_max) {
     TrackedReplica* replica = context.table.pop_proposer();
     if (replica == nullptr) break;
+    context.table.push(Parts::List::kTimed, *replica);
     if (auto relayed = parts_->take_relayed(*replica)) {
       proposals.push_back(*std::move(relayed));
       continue;  // its own proposal, if any, is repeated later
@@ -477,7 +481,8 @@ ReplicatorHealth Replicator::health() const {
           parts_->report_count,
           statuses.presumed_dead(),
           parts_->stalls.stalls_alone(),
-          longest_wait};
+          longest_wait,
+          longest_peer_wait};
 }
 
 std::vector<ReportedLeader> Replicator::reported_leaders() const {
