@@ -237,7 +237,7 @@ void ClusterService::report_log_wait(bool is_slow, std::chrono::nanoseconds own_
   const auto image = metadata_.image();
   const bool should_hand_over = is_slow || is_isolated_alone();
   if (!should_hand_over) hand_over_was_late_ = false;
-  const std::chrono::nanoseconds wait = std::max(own_wait, backend_.apply_time());
+  const std::chrono::nanoseconds wait = std::max(own_wait, backend_.disk_wait());
   const bool becomes_late = should_hand_over && !hand_over_was_late_ && wait >= kLateHandOverWaitFactor * peer_wait &&
                             wait >= std::chrono::milliseconds(image->broker->integer("disk.stall.timeout.ms"));
   if (!hand_over_is_late_ && !becomes_late) return;

@@ -89,6 +89,7 @@ INSTANTIATE_TEST_SUITE_P(
                     KnownCase{"disk_that_has_recovered", 376200643, {kHungDisk, kSlowDisk}, 3},
                     KnownCase{"slow_disk_at_an_isolated_leader", 931499112, {kCutFromPeers, kSlowDisk}},
                     KnownCase{"slow_disk_behind_a_broken_link", 838615787, {kCutLink, kSlowDisk}, 2},
+                    KnownCase{"commit_behind_slow_entries", 68879754, {kSlowDisk, kCutLink}},
                     KnownCase{"transaction_at_an_isolated_leader", 931499102, {kCutFromBoth}}),
     [](const auto& each) { return std::string(each.param.name); });
 

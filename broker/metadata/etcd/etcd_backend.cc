@@ -28,6 +28,7 @@ struct EtcdBackend::Commit {
 
   DecideMetadata decide;  // refers to the caller's frame, so it is valid only while this is queued
   std::vector<EtcdCondition> conditions;
+  protocol::Instant queued_at;
   bool caught_up = false;  // everything that was committed before this was queued has been applied
   std::optional<protocol::Result<void>> result;
   Trigger finished;
@@ -69,6 +70,7 @@ asio::awaitable<protocol::Result<void>> EtcdBackend::commit_if(std::vector<EtcdC
   const auto queued = std::make_shared<Commit>(lane_.loop());
   queued->decide = std::move(decide);
   queued->conditions = std::move(conditions);
+  queued->queued_at = lane_.clock().now();
   queue_.push_back(queued);
   work_.fire();
   const auto timeout =
@@ -212,12 +214,14 @@ asio::awaitable<protocol::Result<void>> EtcdBackend::apply(HistoryUpdate& update
   co_return copied;
 }
 
-std::chrono::nanoseconds EtcdBackend::apply_time() const {
-  return applying_since_ ? lane_.clock().now() - *applying_since_ : std::chrono::nanoseconds{};
+std::chrono::nanoseconds EtcdBackend::disk_wait() const {
+  if (!applying_since_) return {};
+  return lane_.clock().now() -
+         (queue_.empty() ? *applying_since_ : std::min(*applying_since_, queue_.front()->queued_at));
 }
 
 bool EtcdBackend::is_stuck() const {
-  if (apply_time() > kMetadataApplyTimeMax) return true;
+  if (applying_since_ && lane_.clock().now() - *applying_since_ > kMetadataApplyTimeMax) return true;
   return error_ && error_ != make_error_code(MetadataErrc::unavailable);
 }
 

@@ -35,8 +35,8 @@ class EtcdBackend final : public MetadataBackend {
   const boost::system::error_code& error() const { return error_; }
   /// Whether something other than an outage of etcd keeps this broker from applying metadata.
   bool is_stuck() const;
-  /// How long the current entry has been waiting for the disk. No commit can begin meanwhile.
-  std::chrono::nanoseconds apply_time() const;
+  /// While an entry is being stored, no commit can begin: how long it or the oldest commit has waited. Otherwise 0.
+  std::chrono::nanoseconds disk_wait() const;
   /// Logs and publishes that etcd has raised the alarm of this name, or has none if it is empty.
   void report_alarm(const std::string& alarm);
 
