@@ -104,4 +104,11 @@ BrokerId better_leader(ReplicatorContext& context, TrackedReplica& replica) {
   return better_connected;
 }
 
+bool is_cut_off(const ReplicatorContext& context, const PartitionState& state) {
+  if (context.freshness.state() != Freshness::kUnknown || state.mode == ReplicationMode::kAsync) return false;
+  PartitionState heard = state;
+  if (std::erase_if(heard.isr, [&](BrokerId id) { return context.contacts.is_silent(id); }) == 0) return false;
+  return state.mode == ReplicationMode::kSync || !has_enough_replicas(heard);
+}
+
 }  // namespace braid::broker

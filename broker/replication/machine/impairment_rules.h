@@ -19,4 +19,7 @@ bool keeps_out_slow_follower(const ReplicatorContext& context, const TrackedRepl
 /// is none. Schedules the replica for the next tick if a peer's next status may change that, and begins the hold-down.
 BrokerId better_leader(ReplicatorContext& context, TrackedReplica& replica);
 
+/// Without etcd the ISR cannot shrink, so producers would wait in vain and not look for another leader.
+bool is_cut_off(const ReplicatorContext& context, const PartitionState& state);
+
 }  // namespace braid::broker

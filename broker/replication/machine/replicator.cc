@@ -8,6 +8,7 @@
 #include "broker/replication/machine/copy_pacer.h"
 #include "broker/replication/machine/epoch_confirmer.h"
 #include "broker/replication/machine/follower_machine.h"
+#include "broker/replication/machine/impairment_rules.h"
 #include "broker/replication/machine/leader_machine.h"
 #include "broker/replication/machine/limits.h"
 #include "broker/replication/machine/log_shipper.h"
@@ -47,14 +48,6 @@ struct Replicator::Parts {
     return replica.term.reported_epoch >= 0 || context.freshness.is_fenced();
   }
 
-  /// Without etcd the ISR cannot shrink, so producers would wait in vain and not look for another leader.
-  bool is_cut_off(const PartitionState& state) const {
-    if (context.freshness.state() != Freshness::kUnknown || state.mode == ReplicationMode::kAsync) return false;
-    PartitionState heard = state;
-    if (std::erase_if(heard.isr, [&](BrokerId id) { return context.contacts.is_silent(id); }) == 0) return false;
-    return state.mode == ReplicationMode::kSync || !has_enough_replicas(heard);
-  }
-
   void take_up_duty(TrackedReplica& replica) {
     const PartitionState& state = replica.state;
     if (replica.term.role == Role::kLeader && !replica.awaits_files) leader.start(replica);
@@ -62,7 +55,7 @@ struct Replicator::Parts {
     const bool has_epoch = leads && replica.term.role == Role::kLeader && replica.term.started;
     const ReplicaDuty duty{.leads = has_epoch || (leads && replica.term.role == Role::kVoter),
                            .writable = has_epoch && accepts_appends(state) && !replica.anticipates_hand_over(),
-                           .enough_replicas = has_epoch && has_enough_replicas(state) && !is_cut_off(state),
+                           .enough_replicas = has_epoch && has_enough_replicas(state) && !is_cut_off(context, state),
                            .fsync = state.fsync,
                            .mode = state.mode,
                            .leader_epoch = replica.epoch(),
@@ -465,15 +458,6 @@ void Replicator::request_purge(const ReplicaKey& key, storage::Offset end) {
 ReplicatorHealth Replicator::health() const {
   const MetadataFreshness& freshness = parts_->context.freshness;
   const StatusExchange& statuses = parts_->statuses;
-  const ReplicaTable& table = parts_->context.table;
-  const auto longest = [](const DiskLatencies& each) {
-    return std::chrono::milliseconds(std::max({each.write_ms, each.fsync_ms, 0}));
-  };
-  const std::chrono::milliseconds longest_wait =
-      longest(table.has_several_logs() ? DiskLatencies{} : table.latencies());
-  std::chrono::milliseconds longest_peer_wait{0};
-  for (const auto& [id, peer] : parts_->context.peers)
-    if (peer.status) longest_peer_wait = std::max(longest_peer_wait, longest(peer.status->latencies));
   return {freshness.state(),
           freshness.reconnect_count(),
           statuses.is_slow(),
@@ -481,8 +465,8 @@ ReplicatorHealth Replicator::health() const {
           parts_->report_count,
           statuses.presumed_dead(),
           parts_->stalls.stalls_alone(),
-          longest_wait,
-          longest_peer_wait};
+          statuses.longest_wait(),
+          statuses.longest_peer_wait()};
 }
 
 std::vector<ReportedLeader> Replicator::reported_leaders() const {

@@ -7,6 +7,13 @@
 #include "broker/replication/machine/limits.h"
 
 namespace braid::broker {
+namespace {
+
+std::chrono::milliseconds longest_wait_of(const DiskLatencies& latencies) {
+  return std::chrono::milliseconds(std::max({latencies.write_ms, latencies.fsync_ms, 0}));
+}
+
+}  // namespace
 
 void StatusExchange::send_heartbeat(BrokerId peer) const {
   if (!is_enabled()) {
@@ -55,6 +62,17 @@ void StatusExchange::compare_disks(std::chrono::nanoseconds elapsed) {
   if (!context_.table.time_waits(elapsed, peer_latencies(false), peer_latencies(true), context_.settings)) return;
   slow_since_ = context_.table.has_slow_log() ? std::optional(slow_since_.value_or(context_.now)) : std::nullopt;
   for (auto& [key, replica] : context_.table.all()) context_.table.changed(replica);
+}
+
+std::chrono::milliseconds StatusExchange::longest_wait() const {
+  return longest_wait_of(context_.table.has_several_logs() ? DiskLatencies{} : context_.table.latencies());
+}
+
+std::chrono::milliseconds StatusExchange::longest_peer_wait() const {
+  std::chrono::milliseconds longest{0};
+  for (const auto& [id, peer] : context_.peers)
+    if (peer.status) longest = std::max(longest, longest_wait_of(peer.status->latencies));
+  return longest;
 }
 
 bool StatusExchange::is_impaired() const {

@@ -27,6 +27,9 @@ class StatusExchange {
   bool is_impaired() const;
   /// The brokers that have recently become overdue at this one, and at all others that it hears.
   BrokerIds presumed_dead() const;
+  /// See ReplicatorHealth.
+  std::chrono::milliseconds longest_wait() const;
+  std::chrono::milliseconds longest_peer_wait() const;
 
  private:
   bool is_enabled() const { return context_.brokers.has_feature(FeatureLevel::kPartialFailures); }

@@ -266,17 +266,7 @@ bool ReplicationService::hosts_coordinator(const ReplicaKey& key) const {
 }
 
 std::size_t ReplicationService::activity_class(const ReplicaKey& key) const {
-  static_assert(kIdleTimeClassBounds.size() + 3 == kActivityClasses);
-  if (hosts_coordinator(key)) return 0;
-  const Partition& partition = logs_.replica(key).partition();
-  const storage::Offset end = partition.view().end;
-  if (end.value == 0) return kActivityClasses - 1;  // it may be new
-  const std::int64_t now_ms = lane_.clock().wall_now().milliseconds;
-  const auto is_idle_for = [&](std::chrono::milliseconds time) {
-    return partition.store().log().find_time(partition.place().stored, now_ms - time.count()) >= end;
-  };
-  return 1 + static_cast<std::size_t>(std::ranges::partition_point(kIdleTimeClassBounds, is_idle_for) -
-                                      kIdleTimeClassBounds.begin());
+  return hosts_coordinator(key) ? 0 : logs_.idle_time_class(key);
 }
 
 bool ReplicationService::leads_partitions(BrokerId broker) const {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <deque>
 #include <string>
 
@@ -11,6 +12,7 @@
 #include "broker/partition/read/disk_reads.h"
 #include "broker/partition/read/mapped_reads.h"
 #include "broker/partition/remote/remote_state.h"
+#include "broker/replication/service/limits.h"
 #include "protocol/base/check.h"
 #include "storage/batches/gap_batch.h"
 #include "storage/env/mapped_file.h"
@@ -63,6 +65,19 @@ HostedReplica& ShardLogs::replica(const ReplicaKey& key) const {
   const Partition* const partition = registry_.find(key.topic, key.index);
   protocol::check(partition != nullptr && partition->replica() != nullptr, "the replica is hosted here");
   return *partition->replica();
+}
+
+std::size_t ShardLogs::idle_time_class(const ReplicaKey& key) const {
+  static_assert(kIdleTimeClassBounds.size() + 3 == kActivityClasses);
+  const Partition& partition = replica(key).partition();
+  const storage::Offset end = partition.view().end;
+  if (end.value == 0) return kActivityClasses - 1;  // it may be new
+  const std::int64_t now_ms = lane_.clock().wall_now().milliseconds;
+  const auto is_idle_for = [&](std::chrono::milliseconds time) {
+    return partition.store().log().find_time(partition.place().stored, now_ms - time.count()) >= end;
+  };
+  return 1 + static_cast<std::size_t>(std::ranges::partition_point(kIdleTimeClassBounds, is_idle_for) -
+                                      kIdleTimeClassBounds.begin());
 }
 
 ReplicaLogView ShardLogs::view(const ReplicaKey& key) const {

@@ -36,6 +36,8 @@ class ShardLogs final : public ReplicaLogs {
   /// Of the batches that were appended as a follower.
   std::uint64_t received_bytes() const { return received_bytes_; }
   std::uint64_t reassigned_bytes() const { return reassigned_bytes_; }
+  /// The activity class of a partition without a coordinator, by the age of its last record. Never 0.
+  std::size_t idle_time_class(const ReplicaKey& key) const;
 
   ReplicaLogView view(const ReplicaKey& key) const override;
   Change append(const ReplicaKey& key, const ReplicaBatch& batch, bool fsync) override;
