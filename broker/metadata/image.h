@@ -76,7 +76,7 @@ struct MetadataImage {
   std::shared_ptr<const SecurityImage> security;  // never null in an image from MetadataState
   SharedIndex<TopicImage, TopicsByName> by_name;
   SharedIndex<TopicImage, TopicsById> by_id;
-  SharedIndex<TopicImage, TopicsByMetricName> by_metric_name;
+  SharedIndex<TopicImage, TopicsByMetricName> by_metric_name;  // only names with a '.' or '_'
   SharedIndex<TopicImage, TopicsByName> views;
   SharedIndex<TopicImage, TopicsByName> schedules;
   SharedIndex<TopicImage, TopicsByBase> by_base;
