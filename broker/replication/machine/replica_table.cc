@@ -212,4 +212,10 @@ void ReplicaTable::release(WaitQueue& queue) {
   }
 }
 
+bool ReplicatorContext::withholds_vote(const TrackedReplica& replica) const {
+  BrokerIds connected = replica.state.replicas;
+  std::erase_if(connected, [&](BrokerId id) { return id != self && !peers.contains(id); });
+  return now < replica.term.vote_by && awaits_more_voters(replica.state, brokers, connected);
+}
+
 }  // namespace braid::broker

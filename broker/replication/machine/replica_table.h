@@ -156,6 +156,9 @@ struct ReplicatorContext {
     return std::min(timeout / kHeartbeatsPerStreamTimeout, kHeartbeatIntervalMax);
   }
 
+  /// Whether a replica should keep its vote, because an intact one may be about to return.
+  bool withholds_vote(const TrackedReplica& replica) const;
+
   /// Whether another member of the ISR shows that a healthy disk can keep up with this partition's batches.
   bool has_quick_member(const PartitionState& state) const {
     return std::ranges::any_of(peers, [&](const auto& each) {

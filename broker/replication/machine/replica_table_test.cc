@@ -80,6 +80,22 @@ TEST(ReplicaTable, AQueuedVoteNeedsNoTimerAndIsRepeatedOnceItWasTaken) {
   EXPECT_EQ(broker.replicator.take_proposals(SIZE_MAX).size(), 1);
 }
 
+TEST(ReplicaTable, ACrashedReplicaWithholdsItsVoteWhileAnotherHasALeaseButNoStream) {
+  const BrokerIds both{ReplicatorFixture::kSelf, ReplicatorFixture::kPeer};
+  const PartitionState state{
+      .replicas = both, .isr = both, .broker_epoch = 1, .phase = PartitionPhase::kElecting, .unverified = {both[0]}};
+  for (const bool connects : {true, false}) {
+    ReplicatorFixture broker;
+    broker.replicator.update({}, state);
+    broker.wait({});
+    broker.wait(ReplicatorSettings{}.voter_wait - 1ms);
+    EXPECT_FALSE(broker.replicator.has_proposals());
+    if (connects) broker.replicator.connected(both[1], 1);
+    broker.wait(connects ? 0ms : kReplicaTick);
+    EXPECT_TRUE(broker.replicator.has_proposals());
+  }
+}
+
 TEST(ReplicaTable, ANewStreamReopensManySessionsInSeveralFlushes) {
   ReplicatorFixture broker;
   const BrokerIds both{ReplicatorFixture::kSelf, ReplicatorFixture::kPeer};

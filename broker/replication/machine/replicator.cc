@@ -98,8 +98,7 @@ struct Replicator::Parts {
       return std::nullopt;
     // The longer log of a leader that has just resigned would win again.
     const bool abstains = replica.resigned_at && context.now < *replica.resigned_at + kAbstentionTime;
-    if (!abstains && (context.now >= replica.term.vote_by || !awaits_more_voters(replica.state, context.brokers)))
-      return Kind::kVote;
+    if (!abstains && !context.withholds_vote(replica)) return Kind::kVote;
     context.table.push(List::kTimed, replica);
     return std::nullopt;
   }
@@ -140,6 +139,7 @@ struct Replicator::Parts {
     pacer.disconnected(peer);
     for (auto& [key, replica] : context.table.all()) {
       leader.close_session(replica, peer);
+      if (replica.term.role == Role::kVoter) context.table.push(List::kReview, replica);  // it may await this peer
       if (replica.state.leader != peer) continue;
       replica.term.session = 0;
       replica.proposal.relayed.reset();  // the next stream may come from another process

@@ -51,12 +51,17 @@ bool is_verified(const PartitionState& state, BrokerId replica) {
   return !has_broker(state.recovering, replica) && !has_broker(state.unverified, replica);
 }
 
-bool awaits_more_voters(const PartitionState& state, const BrokerStatuses& brokers) {
-  const auto is_live_and_verified = [&](BrokerId id) { return brokers.status(id).alive && is_verified(state, id); };
-  const auto is_missed = [&](BrokerId id) {
-    return !brokers.status(id).alive && !has_broker(state.recovering, id) && !has_broker(state.adding, id);
+bool awaits_more_voters(const PartitionState& state, const BrokerStatuses& brokers, const BrokerIds& connected) {
+  const auto runs = [&](BrokerId id) {
+    return brokers.status(id).alive && has_broker(connected, id) && !has_broker(state.offline, id);
   };
-  return !state.unverified.empty() && std::ranges::none_of(state.replicas, is_live_and_verified) &&
+  const auto runs_and_is_verified = [&](BrokerId id) {
+    return runs(id) && is_verified(state, id) && brokers.status(id).epoch <= state.broker_epoch;
+  };
+  const auto is_missed = [&](BrokerId id) {
+    return !runs(id) && !has_broker(state.recovering, id) && !has_broker(state.adding, id);
+  };
+  return !state.unverified.empty() && std::ranges::none_of(state.replicas, runs_and_is_verified) &&
          std::ranges::any_of(state.replicas, is_missed);
 }
 

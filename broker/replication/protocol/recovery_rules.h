@@ -37,8 +37,9 @@ bool needs_verification(const PartitionState& state, const BrokerStatus& status)
 /// Whether the replica is neither recovering nor unverified.
 bool is_verified(const PartitionState& state, BrokerId replica);
 
-/// Rule 12: whether all live replicas have crashed, and one that may be intact is still down.
-bool awaits_more_voters(const PartitionState& state, const BrokerStatuses& brokers);
+/// Rule 12: whether all running replicas have crashed, and one that may be intact is still down. A lease outlasts its
+/// process, and a vote outlasts that lease, so a broker counts as running only if it is `connected`.
+bool awaits_more_voters(const PartitionState& state, const BrokerStatuses& brokers, const BrokerIds& connected);
 
 /// Rule 12: whether the leader lacks records below the follower's high watermark, and no election has reported that.
 /// `lossy_epoch` is the one that the last lossy election started.

@@ -44,4 +44,20 @@ TEST(RecoveryRules, ALeaderThatHasJustDeletedTheFollowersRecordsHasNotLostThem) 
   EXPECT_FALSE(leader_lost_records(follower, {Offset{0}, Offset{90}, lost}, Offset{50}, LeaderEpoch{3}));
 }
 
+TEST(RecoveryRules, OnlyAReplicaThatIsKnownToRunIntactEndsTheWaitForVoters) {
+  struct Brokers final : BrokerStatuses {
+    BrokerStatus status(BrokerId id) const override { return {.epoch = id, .alive = id != 3}; }
+    FeatureLevel feature_level() const override { return kSupportedFeatureLevel; }
+  };
+  const Brokers brokers;
+  PartitionState state{.replicas = {1, 2, 3}, .votes = {{2}}, .broker_epoch = 2, .unverified = {1}};
+  EXPECT_FALSE(awaits_more_voters(state, brokers, {1, 2}));
+  EXPECT_TRUE(awaits_more_voters(state, brokers, {1})) << "its process may have ended after the vote";
+  state.broker_epoch = 1;
+  EXPECT_TRUE(awaits_more_voters(state, brokers, {1, 2})) << "it may have restarted with an empty disk";
+  state.broker_epoch = 2;
+  state.offline = {2};
+  EXPECT_TRUE(awaits_more_voters(state, brokers, {1, 2}));
+}
+
 }  // namespace braid::broker::recovery_rules_test
