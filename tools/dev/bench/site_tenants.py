@@ -40,6 +40,8 @@ SCRAPE_SECONDS, CHURN_SECONDS, SAMPLE_SECONDS = 15, 1, 1
 SUMMARY = "/metrics?detail=summary"
 ERASED_TOPIC, SECRET = "personal", b"a value that must be erased"
 ERASURE_SECONDS_PER_TENANT, ERASURE_SECONDS_MIN = 0.006, 5  # its segment.ms is below the 10 ms that the broker allows, so erasure begins at once
+CLEANER_WORK = ("expired_bytes", "punched_files", "relocated_bytes", "compactions", "shrinking_written_bytes")
+IDLE_WAIT_SECONDS = 900
 STEADY, ERASURE = "steady", "erasure"
 
 
@@ -172,13 +174,24 @@ class Tenants:
                 **{name: max(each[name] for each in self._scrapes) for name in self._scrapes[0]},
                 "peak anonymous memory, MiB": self.braid.anonymous_mib_max}
 
+    def _cleaner_work(self) -> list[float]:
+        page = http_pages.Page(http_pages.get(self.braid.broker, SUMMARY)[1])
+        return [page.sum(f"braid_cleaner_{name}_total") for name in CLEANER_WORK]
+
     def idle(self) -> Figures:
-        """Without clients and scrapes, after the short retention has deleted its records. The time includes a retention check."""
+        """Without clients and scrapes, in the first interval of the retention checks in which the cleaner deletes and copies nothing."""
         progress("  waiting for the broker to become idle")
-        time.sleep(self.options.tenant_seconds + short_retention_ms(self.options) / 1000)
-        before, began = self.braid.cpu_seconds(), time.monotonic()
-        time.sleep(short_retention_ms(self.options) / 1000)
-        return {"idle: CPU, % of a core": 100 * (self.braid.cpu_seconds() - before) / (time.monotonic() - began)}
+        interval_seconds, stopped = short_retention_ms(self.options) / 1000, time.monotonic()
+        time.sleep(self.options.tenant_seconds + interval_seconds)
+        work = self._cleaner_work()
+        while time.monotonic() - stopped < IDLE_WAIT_SECONDS:
+            before, began = self.braid.cpu_seconds(), time.monotonic()
+            time.sleep(interval_seconds)
+            percent = 100 * (self.braid.cpu_seconds() - before) / (time.monotonic() - began)
+            earlier, work = work, self._cleaner_work()
+            if work == earlier:
+                return {"idle: CPU, % of a core": percent, "idle: reached within, s": began - stopped}
+        raise Failed(f"the cleaner still had work {IDLE_WAIT_SECONDS} s after the last write")
 
 
 def short_retention_ms(options: argparse.Namespace) -> int:
