@@ -10,7 +10,7 @@ void add_space(const MetricsSnapshot& snapshot, MetricFamilies& page) {
   using Topic = storage::SpaceReport::Topic;
   const auto by_topic = [&](const char* name, const char* help, std::int64_t Topic::* member) {
     page.gauge(name, help);
-    add_by_topic(snapshot, page, snapshot.cleaner->space.topics, member);
+    add_by_topic(snapshot, page, snapshot.cleaner->space->topics, member);
   };
   by_topic("braid_topic_live_bytes", "bytes of a topic's live batches", &Topic::live_bytes);
   by_topic("braid_topic_dead_bytes", "bytes of a topic's deleted batches in files that it still uses",
@@ -25,7 +25,7 @@ void add_log_files(const MetricsSnapshot& snapshot, MetricFamilies& page) {
     page.gauge(name, help);
     for (const DirectoryFigures& directory : snapshot.directories) {
       if (directory.cleaner == nullptr) continue;
-      for (const auto& [position, use] : directory.cleaner->space.files) {
+      for (const auto& [position, use] : directory.cleaner->space->files) {
         MetricFamilies::Labels labels = {{"file", std::to_string(position.value)}};
         if (snapshot.directories.size() > 1) labels.push_back({"logdirectory", directory.path});
         page.add(bytes_of(use), std::move(labels));
@@ -44,7 +44,7 @@ void add_log_files(const MetricsSnapshot& snapshot, MetricFamilies& page) {
 std::int64_t relocated_bytes(const MetricsSnapshot& snapshot) {
   if (snapshot.cleaner == nullptr) return 0;
   std::int64_t bytes = 0;
-  for (const auto& [topic, use] : snapshot.cleaner->space.topics) bytes += use.relocated_bytes;
+  for (const auto& [topic, use] : snapshot.cleaner->space->topics) bytes += use.relocated_bytes;
   return bytes;
 }
 

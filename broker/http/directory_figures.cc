@@ -37,6 +37,15 @@ void add_log_footprint(const storage::LogFootprint& more, storage::LogFootprint&
 }
 
 /// The log files are left out, because their names are unique only within a directory.
+void add_space_report(const storage::SpaceReport& more, storage::SpaceReport& total) {
+  using Use = storage::SpaceReport::Topic;
+  for (const auto& [topic, use] : more.topics)
+    for (std::int64_t Use::* const bytes :
+         {&Use::live_bytes, &Use::relocated_bytes, &Use::dead_bytes, &Use::pinned_bytes})
+      total.topics[topic].*bytes += use.*bytes;
+}
+
+/// Without the space report.
 void add_cleaner_status(const storage::CleanerStatus& more, storage::CleanerStatus& total) {
   using Counters = storage::CleanerCounters;
   for (std::int64_t Counters::* const counter :
@@ -44,12 +53,6 @@ void add_cleaner_status(const storage::CleanerStatus& more, storage::CleanerStat
         &Counters::compaction_written_bytes, &Counters::shrinking_written_bytes, &Counters::punched_files,
         &Counters::errors})
     total.counters.*counter += more.counters.*counter;
-  using Use = storage::SpaceReport::Topic;
-  for (const auto& [topic, use] : more.space.topics)
-    for (std::int64_t Use::* const bytes :
-         {&Use::live_bytes, &Use::relocated_bytes, &Use::dead_bytes, &Use::pinned_bytes})
-      total.space.topics[topic].*bytes += use.*bytes;
-  total.space.files.clear();
   total.blocked_compactions += more.blocked_compactions;
   total.late_retentions += more.late_retentions;
   total.backlog_bytes += more.backlog_bytes;
@@ -91,13 +94,19 @@ void add_directory(const Directory& directory, MetricsSnapshot& snapshot) {
 
 void merge_cleaner_statuses(MetricsSnapshot& snapshot) {
   std::shared_ptr<storage::CleanerStatus> total;
+  const auto space = std::make_shared<storage::SpaceReport>();
   for (const DirectoryFigures& directory : snapshot.directories) {
     if (directory.cleaner == nullptr) continue;
     if (snapshot.cleaner == nullptr) {
       snapshot.cleaner = directory.cleaner;
       continue;
     }
-    if (total == nullptr) snapshot.cleaner = total = std::make_shared<storage::CleanerStatus>(*snapshot.cleaner);
+    if (total == nullptr) {
+      snapshot.cleaner = total = std::make_shared<storage::CleanerStatus>(*snapshot.cleaner);
+      space->topics = total->space->topics;
+      total->space = space;
+    }
+    add_space_report(*directory.cleaner->space, *space);
     add_cleaner_status(*directory.cleaner, *total);
   }
 }

@@ -33,10 +33,10 @@ std::size_t snapshot_bytes(const MetricsSnapshot& snapshot) {
                       list_bytes(snapshot.group_offsets) + name_map_bytes(snapshot.share.lags);
   for (const GroupFigures& group : snapshot.groups) bytes += group.name.size();
   for (const auto& entry : snapshot.share.lags) bytes += entry.first.first.size();
-  if (snapshot.cleaner != nullptr) bytes += name_map_bytes(snapshot.cleaner->space.topics);
+  if (snapshot.cleaner != nullptr) bytes += name_map_bytes(snapshot.cleaner->space->topics);
   for (const DirectoryFigures& each : snapshot.directories)
     if (each.cleaner != nullptr && each.cleaner != snapshot.cleaner)
-      bytes += name_map_bytes(each.cleaner->space.topics);
+      bytes += name_map_bytes(each.cleaner->space->topics);
   if (snapshot.schedule != nullptr)
     bytes += name_map_bytes(snapshot.schedule->topics) + name_map_bytes(snapshot.schedule->unmatched_tombstones);
   if (snapshot.tiering != nullptr) bytes += name_map_bytes(snapshot.tiering->topics);

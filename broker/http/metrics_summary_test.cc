@@ -53,7 +53,7 @@ class Site {
     schedule_.topics[name] = {.lateness_ms = value * 1000, .blocked_partitions = value};
     mirror_.topics[name].partition_count = 1;
     mirror_.topics[name].partitions[0] = {.source_end = 0, .age_ms = value * 1000};
-    cleaner_.space.topics[name] = {};
+    space_->topics[name] = {};
   }
   MetricsSnapshot& snapshot() { return snapshot_; }
 
@@ -64,7 +64,8 @@ class Site {
     snapshot.tiering = std::make_shared<TieringStatus>(tiering_);
     snapshot.schedule = std::make_shared<ScheduleFigures>(schedule_);
     snapshot.mirror = std::make_shared<MirrorReport>(mirror_);
-    snapshot.cleaner = std::make_shared<storage::CleanerStatus>(cleaner_);
+    snapshot.cleaner =
+        std::make_shared<storage::CleanerStatus>(storage::CleanerStatus{.counters = {}, .space = space_});
     snapshot.remote_reads.threads = 1;
     if (detail == MetricsDetail::kSummary) summarize(snapshot);
     MetricFamilies page = metrics_page(snapshot, {}, {});
@@ -87,7 +88,7 @@ class Site {
   TieringStatus tiering_;
   ScheduleFigures schedule_;
   MirrorReport mirror_;
-  storage::CleanerStatus cleaner_;
+  std::shared_ptr<storage::SpaceReport> space_ = std::make_shared<storage::SpaceReport>();
   std::size_t page_bytes_ = 0;
 };
 

@@ -18,6 +18,7 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/lane_services.h"
 #include "broker/partition/queue_format_setting.h"
+#include "broker/runtime/pacer.h"
 #include "broker/runtime/spawn.h"
 
 namespace braid::broker {
@@ -179,8 +180,10 @@ boost::asio::awaitable<void> QueueFormatService::check_sizes() {
   std::erase_if(oversized_, [&](const storage::TopicId& id) { return image_->find(id) == nullptr; });
   const std::vector<HostedStore*> stores(stores_.all().begin(), stores_.all().end());
   for (const HostedStore* const store : stores) {
-    const QueueUsages usages = co_await measure_queues(*store);
-    for (const auto& [id, usage] : usages) {
+    QueueUsages usages = co_await measure_queues(*store);
+    for (Pacer pacer; !usages.empty(); usages.erase(usages.begin())) {  // freeing them all at once would take long
+      if (pacer.due()) co_await pacer.yield();
+      const auto& [id, usage] = *usages.begin();
       if (usage.queue_bytes <= std::max(usage.data_bytes, storage::kSmallQueueBytesMax)) continue;
       const TopicImage* const topic = image_->find(id);
       // A compacted topic has gaps, whose units are not written, and compaction moves its records out of the queue.

@@ -104,6 +104,7 @@ Result<void> Cleaner::run_round_if_due() {
 
   seen.uptime_ms = uptime_ms();
   seen.now_ms = grace_.now_ms();
+  seen.compaction_due_ms = compaction_.due_ms();
   seen.disk = access_.disk_pressure();
   seen.has_refused = access_.store().changes().take_disk_full();
   const std::optional<CleanerSchedule::Checks> checks = schedule_.begin_round(seen, planning_.plan());
@@ -142,7 +143,7 @@ Result<void> Cleaner::run_round(const CleanerSchedule::Observation& seen, const 
   TRY_DO(access_.contain(access_.sweep(), "deleting relocated segments"));
 
   ++access_.counters().rounds;
-  space_ = report_space(survey, shared_files_);
+  space_ = std::make_shared<SpaceReport>(report_space(survey, shared_files_));
   return publish_status();
 }
 

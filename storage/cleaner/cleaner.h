@@ -27,7 +27,7 @@ namespace braid::storage {
 /// The state after the latest round.
 struct CleanerStatus {
   CleanerCounters counters;
-  SpaceReport space;
+  std::shared_ptr<const SpaceReport> space = std::make_shared<SpaceReport>();  // the same between rounds
   std::int64_t grace_left_ms = 0;
   std::int64_t shortfall_bytes = 0;        // must be deleted before records are accepted again
   std::int64_t backlog_bytes = 0;          // see Plan
@@ -93,7 +93,7 @@ class Cleaner {
   ArrivalTimes arrivals_{grace_.ages().stamp().milliseconds};
   CleanerSettings settings_;
   std::vector<SharedFile> shared_files_;
-  SpaceReport space_;
+  std::shared_ptr<const SpaceReport> space_ = std::make_shared<SpaceReport>();
   std::int64_t idle_bytes_ = 0;  // appended when the last wait began
 
   // Owned by the lane.

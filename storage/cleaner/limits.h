@@ -25,8 +25,8 @@ inline constexpr std::size_t kCleanedPerLaneJob = 128;
 
 /// A survey grows by this many partitions at a time.
 inline constexpr std::size_t kSurveyedPerAllocation = 8192;
-/// While no topic depends on routine rounds, the pause between them counts once for each this many partitions, which
-/// keeps them below 1 % of a core.
+/// While a routine round can find no work, the pause before it counts once for each this many partitions, which keeps
+/// such rounds below 1 % of a core.
 inline constexpr std::int64_t kPartitionsPerBackoff = 16'384;
 /// Deletions, finished work and scattered records wait for a survey by at most a millisecond for each this many
 /// partitions.

@@ -94,11 +94,11 @@ class Neighbours : public testing::Test {
 
   std::int64_t log_bytes() {
     std::int64_t bytes = 0;
-    for (const auto& [position, use] : world.cleaner->status()->space.files) bytes += use.file.disk_bytes();
+    for (const auto& [position, use] : world.cleaner->status()->space->files) bytes += use.file.disk_bytes();
     return bytes;
   }
   std::int64_t free_bytes() { return static_cast<std::int64_t>(disk.space().value().available_bytes); }
-  std::size_t file_count() const { return world.cleaner->status()->space.files.size(); }
+  std::size_t file_count() const { return world.cleaner->status()->space->files.size(); }
   std::int64_t syncs() const {
     return static_cast<std::int64_t>(disk.calls(Operation::kSync) + disk.calls(Operation::kSyncDirectory));
   }
@@ -178,7 +178,7 @@ TEST_F(Neighbours, KeepTheirFilesSparseOnAnAmpleDiskAndAcrossARestart) {
   EXPECT_LT(log_bytes(), 9 * kMiB);
   const std::size_t files = file_count();
   EXPECT_EQ(world.counters().punched_files, static_cast<std::int64_t>(files) - 1) << "each sealed file is read once";
-  EXPECT_LT(world.cleaner->status()->space.files.begin()->second.dead_bytes(), kMiB / 2);
+  EXPECT_LT(world.cleaner->status()->space->files.begin()->second.dead_bytes(), kMiB / 2);
   ASSERT_TRUE(world.open().has_value());
   world.clean(kHourMs, 3);
   EXPECT_EQ(file_count(), files);
@@ -267,7 +267,7 @@ TEST_F(Neighbours, AreMovedOnceAndInTimeForAnErasureThatHolesDoNotReplace) {
   world.create(kBusy, CleaningPolicy{.segment_ms = kSegmentMs});
   interleave(9 * kMiB, kMiB, 1000);
   world.clean(kSecondMs);
-  const LogPosition last_file = world.cleaner->status()->space.files.rbegin()->first;
+  const LogPosition last_file = world.cleaner->status()->space->files.rbegin()->first;
   ASSERT_TRUE(world.store->trim(world.id(kBusy), world.view(kBusy).end).has_value());
   const std::int64_t deadline_ms = world.wall_ms + kSegmentMs;
   world.clean(kSecondMs, 5);
@@ -276,7 +276,7 @@ TEST_F(Neighbours, AreMovedOnceAndInTimeForAnErasureThatHolesDoNotReplace) {
 
   slow_down(Operation::kSync, 3);
   const std::int64_t before = syncs();
-  while (world.cleaner->status()->space.files.begin()->first <= last_file && world.wall_ms < deadline_ms + kSegmentMs)
+  while (world.cleaner->status()->space->files.begin()->first <= last_file && world.wall_ms < deadline_ms + kSegmentMs)
     world.clean(kSecondMs);
   EXPECT_LE(world.wall_ms, deadline_ms);
   EXPECT_LE(syncs() - before, 2 * kPartitions + kPartitions / 10);

@@ -55,11 +55,7 @@ Result<LogPosition> CommitLogStore::remove(PartitionId partition) {
   return end;
 }
 
-std::vector<PartitionId> CommitLogStore::partitions() const {
-  std::vector<PartitionId> all;
-  for (const auto& [id, partition] : shard_.state.partitions()) all.push_back(id);
-  return all;
-}
+std::vector<PartitionId> CommitLogStore::partitions() const { return shard_.state.partition_ids(); }
 
 PartitionView CommitLogStore::view(PartitionId partition) const {
   const ShardPartition* const found = shard_.state.partition(partition);

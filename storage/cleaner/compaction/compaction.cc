@@ -20,9 +20,15 @@ Result<void> CompactionJob::run_round(const CleanerRound& round) {
     // The survey of the current partition will be outdated when its turn comes again.
     if (!partition_ || partition_->id != partition.id) queue_.put(partition);
   }
+  due_ms_ = partition_ ? 0 : INT64_MAX;
   options_.key_bytes_max = round.settings.key_bytes_max;
   options_.sharers = std::max<std::int64_t>(sharers, 1);
   return protocol::ok();
+}
+
+void CompactionJob::clock_jumped(std::int64_t /*from_ms*/, std::int64_t /*to_ms*/) {
+  check_.reset();
+  due_ms_ = 0;
 }
 
 void CompactionJob::cancel() {
@@ -43,7 +49,7 @@ Result<void> CompactionJob::step(std::int64_t now_ms) {
     const Result<Work> work = was_due ? compact(now_ms, commits) : check(now_ms);
     if (work.has_error()) TRY_DO(access_.contain(work.error(), "compaction", *partition_));
     if (work.has_value() && *work == Work::kDone) access_.blocked_compactions().forget(partition_->id);
-    if (work.has_error() || *work == Work::kDone) drop_partition();
+    if (work.has_error() || *work == Work::kDone) drop_partition(work.has_value() && !was_due);
     if (was_due && partition_) break;  // the sweep frees a replaced range before the next one is copied
   } while (has_work() && !commits.is_full() && !access_.step_is_over());
   return commits.commit();
@@ -77,7 +83,8 @@ std::optional<PartitionId> CompactionJob::moved_partition() const {
   return pass_ != nullptr && pass_->moves_boundary() ? std::optional(partition_->id) : std::nullopt;
 }
 
-void CompactionJob::drop_partition() {
+void CompactionJob::drop_partition(bool is_settled) {
+  due_ms_ = std::min(due_ms_, is_settled ? check_->valid_until_ms() : 0);
   pass_ = nullptr;
   if (partition_ && holes_[partition_->id].empty()) holes_.erase(partition_->id);
   due_end_.reset();

@@ -27,9 +27,11 @@ class CompactionJob final : public CleanerJob {
   std::string_view activity() const override { return "compaction"; }
   /// A check for compaction replaces the waiting partitions with the compacted ones of the survey.
   Result<void> run_round(const CleanerRound& round) override;
-  void clock_jumped(std::int64_t /*from_ms*/, std::int64_t /*to_ms*/) override { check_.reset(); }
+  void clock_jumped(std::int64_t /*from_ms*/, std::int64_t /*to_ms*/) override;
   bool has_work() const override { return partition_ || !queue_.empty(); }
   Result<void> step(std::int64_t now_ms) override;
+  /// The earliest time at which a check may find work, unless records or settings have changed since the last one.
+  std::int64_t due_ms() const { return has_work() ? 0 : due_ms_; }
   /// The partition whose records compaction is moving into segments. It must not be relocated meanwhile.
   std::optional<PartitionId> moved_partition() const;
   std::optional<PartitionId> current_partition() const {
@@ -41,12 +43,14 @@ class CompactionJob final : public CleanerJob {
   Result<Work> check(std::int64_t now_ms);
   Result<Work> compact(std::int64_t now_ms, SegmentCommits& commits);
   void cancel();
-  void drop_partition();
+  /// `is_settled` if its check has found nothing to do.
+  void drop_partition(bool is_settled = false);
 
   StoreAccess& access_;
   PartitionQueue queue_;
   CompactionPass::Options options_;
   std::map<PartitionId, CompactionHoles> holes_;  // of the current partition, and of those that have any
+  std::int64_t due_ms_ = 0;
 
   // The current partition, which is first checked and then compacted.
   std::optional<SurveyedPartition> partition_;

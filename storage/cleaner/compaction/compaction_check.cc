@@ -32,10 +32,11 @@ CompactionCheck::CompactionCheck(StoreAccess& access, const SurveyedPartition& p
       policy_(partition.policy),
       now_ms_(now_ms),
       tombstones_due_(partition.dirty_begin() > partition.entry.start && partition.entry.compaction.horizon_ms &&
-                      partition.horizon_due_ms(*partition.entry.compaction.horizon_ms) <= now_ms),
+                      has_passed(partition.horizon_due_ms(*partition.entry.compaction.horizon_ms))),
       cleanable_end_(partition.dirty_begin()) {
   for (const Span& span : partition.spans)
     if (span.end <= cleanable_end_) clean_bytes_ += span.bytes;
+  if (!partition.spans.empty() && partition.spans.back().end > partition.stable_end) valid_until_ms_ = now_ms;
 }
 
 Result<Work> CompactionCheck::step() {
@@ -63,7 +64,7 @@ std::optional<Offset> CompactionCheck::due_end() const {
 Result<Offset> CompactionCheck::take_spans() {
   if (policy_.compaction_lag_ms_max < INT64_MAX) {
     TRY(const std::int64_t oldest_ms, load_oldest_ms(cleanable_end_));
-    overdue_ = partition_.due_ms(oldest_ms, policy_.compaction_lag_ms_max) <= now_ms_;
+    overdue_ = has_passed(partition_.due_ms(oldest_ms, policy_.compaction_lag_ms_max));
   }
   if (!tombstones_due_ && !overdue_ && !is_dirty_enough(partition_.live_bytes() - clean_bytes_)) return cleanable_end_;
   for (const Span& span : partition_.spans) {
@@ -71,7 +72,7 @@ Result<Offset> CompactionCheck::take_spans() {
     // Kafka leaves the active segment alone. Records in an active file are cleanable once Kafka would have rolled it.
     if (is_in_active_file(partition_, span) && active_bytes(partition_, span) < policy_.segment_bytes) {
       TRY(const std::int64_t oldest_ms, load_oldest_ms(cleanable_end_));
-      if (partition_.due_ms(oldest_ms, std::min(policy_.segment_ms, policy_.compaction_lag_ms_max)) > now_ms_) break;
+      if (!has_passed(partition_.due_ms(oldest_ms, std::min(policy_.segment_ms, policy_.compaction_lag_ms_max)))) break;
     }
     if (!take(span.end, partition_.whole_age_from_ms(span, policy_.compaction_lag_ms_min, now_ms_), span.bytes))
       return span.files > 1 ? cleanable_end_ : std::min(span.end, partition_.stable_end);  // too long to scan
@@ -95,7 +96,10 @@ Result<void> CompactionCheck::take_indexed() {
 
 bool CompactionCheck::take(Offset end, std::int64_t age_from_ms, std::int64_t bytes) {
   const std::int64_t lag_ms = policy_.compaction_lag_ms_min;
-  if (end > partition_.stable_end || (lag_ms > 0 && partition_.due_ms(age_from_ms, lag_ms) > now_ms_)) return false;
+  if (end > partition_.stable_end || (lag_ms > 0 && partition_.due_ms(age_from_ms, lag_ms) > now_ms_)) {
+    valid_until_ms_ = now_ms_;  // some of these records may become cleanable at any time
+    return false;
+  }
   cleanable_end_ = end;
   cleanable_bytes_ += bytes;
   return true;
@@ -115,6 +119,11 @@ Result<std::int64_t> CompactionCheck::load_oldest_ms(Offset from) {
     if (span.end > from && span.end <= partition_.stable_end)
       from_ms = std::min(from_ms, partition_.age_from_ms(span, now_ms_));
   return from_ms;
+}
+
+bool CompactionCheck::has_passed(std::int64_t due_ms) {
+  if (due_ms > now_ms_) valid_until_ms_ = std::min(valid_until_ms_, due_ms);
+  return due_ms <= now_ms_;
 }
 
 bool CompactionCheck::is_dirty_enough(std::int64_t bytes) const {

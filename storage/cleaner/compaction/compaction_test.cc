@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include "storage/cleaner/limits.h"
 #include "storage/compaction/compactor.h"
 #include "storage/env/split_mix.h"
 #include "storage/testing/cleaned_store.h"
@@ -81,6 +82,26 @@ TEST_P(Compaction, WaitsForSegmentMsDirtyRatioOrMaximumLag) {
   EXPECT_EQ(world.consume(1).size(), 19U);
   world.clean(1);
   expect_contents(1, world.latest(1, true));
+}
+
+TEST(IdleCompaction, SkipsChecksBesideManyPartitionsButNotOneThatIsDue) {
+  constexpr std::int64_t kBackoffMs = 60'000;
+  MemoryFileSystem disk;
+  CleanedStore world(disk, Layout::kCommitLog);
+  world.commit_log_options.new_store.file_bytes = 64 << 20;
+  world.cleaner_settings = {
+      .initial_delay_ms = INT64_MAX, .retention_interval_ms = INT64_MAX, .backoff_ms = kBackoffMs};
+  ASSERT_TRUE(world.open().has_value());
+  for (int topic = 2; topic < 2 + 2 * kPartitionsPerBackoff; ++topic) world.create(topic, CleaningPolicy{});
+  world.create(1, {{.compacts = true, .segment_ms = 4 * kBackoffMs}});
+  for (const char* value : {"old", "new"}) world.append(1, {{"key", value}});
+  world.clean(kBackoffMs);
+  const std::int64_t rounds = world.counters().rounds;
+  world.clean(kBackoffMs, 2);
+  EXPECT_EQ(world.counters().rounds, rounds + 1);
+  EXPECT_EQ(world.consume(1).size(), 2U);
+  world.clean(kBackoffMs);
+  EXPECT_EQ(world.consume(1).size(), 1U);
 }
 
 TEST_P(Compaction, LeavesRecordsWithinTheMinimumLagOrAboveTheLastStableOffset) {

@@ -106,13 +106,13 @@ void LogDeadlines::note_drops(const DroppedRecords& drops, LogPosition log_end, 
   }
 }
 
-std::map<TopicId, LogDeadlines::Topic> LogDeadlines::list_topics(const Survey& survey) const {
+LogDeadlines::Topics LogDeadlines::list_topics(const Survey& survey) const {
   // Ids are random, so sorting them first is several times as fast as searching both maps for each.
   std::vector<std::pair<TopicId, std::size_t>> sorted;
   sorted.reserve(survey.size());
   for (std::size_t index = 0; index < survey.size(); ++index) sorted.emplace_back(survey[index].entry.key.topic, index);
   std::ranges::sort(sorted);
-  std::map<TopicId, Topic> topics;
+  Topics topics;
   auto listed = topics_.begin();
   for (const auto& [id, index] : sorted) {
     while (listed != topics_.end() && listed->first < id) ++listed;
@@ -128,7 +128,7 @@ std::map<TopicId, LogDeadlines::Topic> LogDeadlines::list_topics(const Survey& s
 }
 
 // The last run may have ended between a drop and the next round.
-void LogDeadlines::note_unrecorded_drops(const Round& round, const std::map<TopicId, Topic>& topics) {
+void LogDeadlines::note_unrecorded_drops(const Round& round, const Topics& topics) {
   // An earlier release keeps no drops, and a full disk may have had no space for them.
   for (const auto& [id, before] : topics_) {
     const auto remaining = topics.find(id);
@@ -149,7 +149,7 @@ void LogDeadlines::note_unrecorded_drops(const Round& round, const std::map<Topi
 
 void LogDeadlines::finish_round(const Round& round) {
   protocol::check(!round.files.empty() && std::ranges::is_sorted(round.files), "the log's files are listed in order");
-  std::map<TopicId, Topic> topics = list_topics(round.survey);
+  Topics topics = list_topics(round.survey);
   if (restored_end_) note_unrecorded_drops(round, topics);
   restored_end_.reset();
 

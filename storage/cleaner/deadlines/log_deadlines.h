@@ -1,5 +1,6 @@
 #pragma once
 
+#include <boost/container/flat_map.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -81,19 +82,20 @@ class LogDeadlines {
     std::int64_t partitions = 0;
     bool operator==(const Topic&) const = default;
   };
+  using Topics = boost::container::flat_map<TopicId, Topic>;  // every round builds it again, in order
   struct Seen {
     Offset lost_end = {};
     std::int64_t segment_ms = 0;
     std::uint32_t truncations = 0;
   };
 
-  std::map<TopicId, Topic> list_topics(const Survey& survey) const;
-  void note_unrecorded_drops(const Round& round, const std::map<TopicId, Topic>& topics);
+  Topics list_topics(const Survey& survey) const;
+  void note_unrecorded_drops(const Round& round, const Topics& topics);
 
   // Stored.
   std::map<LogPosition, std::int64_t> deadlines_;
   std::map<TopicId, std::int64_t> overdue_segment_bytes_;
-  std::map<TopicId, Topic> topics_;
+  Topics topics_;
   std::optional<LogPosition> active_file_;
   std::int64_t active_since_ms_ = 0;
   std::int64_t slack_ms_ = 0;

@@ -45,7 +45,9 @@ std::int64_t CleanerSchedule::until_retention_ms(const Observation& seen, const 
 }
 
 std::int64_t CleanerSchedule::until_compaction_ms(const Observation& seen, const Plan& plan) const {
-  const std::int64_t idle_partitions = plan.memory.has_timed_compactions ? 0 : plan.memory.partition_count;
+  const bool may_find_work = seen.traffic.appended.all != compaction_bytes_ || seen.now_ms >= seen.compaction_due_ms;
+  const bool is_needed = plan.memory.relocates_by_age || (plan.memory.compacts && may_find_work);
+  const std::int64_t idle_partitions = is_needed ? 0 : plan.memory.partition_count;
   const std::int64_t backoffs = std::max<std::int64_t>(idle_partitions / kPartitionsPerBackoff, 1);
   const std::int64_t pause_ms = std::min(settings_.backoff_ms, INT64_MAX / backoffs) * backoffs;
   return wait_until(later_by(compaction_at_ms_, pause_ms), seen.uptime_ms);
@@ -72,14 +74,19 @@ std::int64_t CleanerSchedule::idle_ms(const Observation& seen, const Plan& plan)
 
 std::optional<CleanerSchedule::Checks> CleanerSchedule::begin_round(const Observation& seen, const Plan& plan) {
   if (idle_ms(seen, plan) > 0) return std::nullopt;
+  if (is_requested_ || seen.deletions != deletions_)
+    compaction_bytes_ = -1;  // compaction may find work, as after an append
   is_requested_ = false;
   deletions_ = seen.deletions;
   round_at_ms_ = seen.uptime_ms;
   round_small_bytes_ = seen.traffic.appended.small;
   latest_.disk_full = seen.has_refused || (latest_.disk_full && !latest_.compaction);
-  latest_.compaction = until_compaction_ms(seen, plan) == 0;
+  latest_.compaction = seen.uptime_ms >= later_by(compaction_at_ms_, settings_.backoff_ms);
   latest_.retention = until_retention_ms(seen, plan) == 0;
-  if (latest_.compaction) compaction_at_ms_ = seen.uptime_ms;
+  if (latest_.compaction) {
+    compaction_at_ms_ = seen.uptime_ms;
+    compaction_bytes_ = seen.traffic.appended.all;
+  }
   if (latest_.retention) {
     retention_at_ms_ = seen.uptime_ms;
     latest_.retention_checked_ms = seen.now_ms;

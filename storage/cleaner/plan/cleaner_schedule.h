@@ -25,7 +25,8 @@ class CleanerSchedule {
     Traffic traffic = {};
     std::uint64_t deletions = 0;  // see StoreChanges
     DiskPressure disk = {};
-    bool has_refused = false;  // records, since the last call of begin_round()
+    bool has_refused = false;            // records, since the last call of begin_round()
+    std::int64_t compaction_due_ms = 0;  // see CompactionJob::due_ms()
   };
   /// The checks of one round. Every round also surveys the store and plans.
   struct Checks {
@@ -56,6 +57,7 @@ class CleanerSchedule {
   CleanerSettings settings_;
   std::optional<std::int64_t> retention_at_ms_;      // uptime of the latest check
   std::int64_t compaction_at_ms_ = 0;                // the same
+  std::int64_t compaction_bytes_ = 0;                // AppendedBytes::all at that time
   std::int64_t urgent_retention_bytes_ = INT64_MAX;  // retention is checked early once this much has been appended
   std::int64_t round_at_ms_ = 0;                     // uptime of the latest round
   std::int64_t round_small_bytes_ = 0;               // AppendedBytes::small at that time

@@ -47,14 +47,28 @@ TEST_F(CleanerScheduleTest, RunsEachCheckAtItsIntervalOfUptime) {
   EXPECT_EQ(tick(330), "round retention");
 }
 
-TEST_F(CleanerScheduleTest, RoutineRoundsAreFurtherApartWithManyPartitionsUnlessOneIsCompacted) {
+TEST_F(CleanerScheduleTest, RoutineRoundsAreFurtherApartWithManyPartitionsUnlessOneMayBeDue) {
   schedule.configure({.initial_delay_ms = INT64_MAX, .retention_interval_ms = INT64_MAX, .backoff_ms = 15'000});
   tick(0);
   plan.memory.partition_count = 100'000;
   EXPECT_EQ(tick(89), "none");
   EXPECT_EQ(tick(90), "round compaction");
-  plan.memory.has_timed_compactions = true;
+  plan.memory.compacts = true;
   EXPECT_EQ(tick(105), "round compaction");
+  seen.compaction_due_ms = seen.now_ms + 40'000;
+  EXPECT_EQ(tick(144), "none");
+  EXPECT_EQ(tick(145), "round compaction");
+  seen.compaction_due_ms = INT64_MAX;
+  seen.traffic.appended.all = 1;
+  EXPECT_EQ(tick(160), "round compaction");
+  EXPECT_EQ(tick(175), "none");
+  plan.memory.relocates_by_age = true;
+  EXPECT_EQ(tick(176), "round compaction");
+  plan.memory.relocates_by_age = false;
+  seen.disk.eager = true;
+  ++seen.deletions;
+  EXPECT_EQ(tick(177), "round");
+  EXPECT_EQ(tick(191), "round compaction");
 }
 
 TEST_F(CleanerScheduleTest, PlansOnceForABurstOfScatteredRecordsBesideManyPartitions) {

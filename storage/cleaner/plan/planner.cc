@@ -145,9 +145,10 @@ Plan plan_cleaning(const DirectoryState& state, PlannerMemory memory) {
   note_failures(state, plan.memory);
   forget_outdated_verdicts(state, plan);
   plan.memory.partition_count = std::ssize(state.survey);
-  plan.memory.has_timed_compactions = std::ranges::any_of(state.survey, [](const SurveyedPartition& partition) {
-    return partition.policy.compacts || partition.policy.relocate_after_ms >= 0;
-  });
+  plan.memory.compacts =
+      std::ranges::any_of(state.survey, [](const SurveyedPartition& each) { return each.policy.compacts; });
+  plan.memory.relocates_by_age = std::ranges::any_of(
+      state.survey, [](const SurveyedPartition& each) { return each.policy.relocate_after_ms >= 0; });
 
   Boundaries scattered = find_scattered(state, plan.memory);
   Boundaries for_space = plan_for_space(state, scattered, plan);

@@ -45,9 +45,10 @@ struct PlannerMemory {
 
   AppendedBytes scattered_at;  // when scattered records were last considered
   std::int64_t partition_count = 0;
-  bool has_timed_compactions = false;  // a partition is compacted, or relocated by age
-  bool is_scatter_suspended = false;   // most new scattered records stay in the CommitLog
-  bool is_erasing = false;             // the latest moves include those for erasure
+  bool compacts = false;              // some partition
+  bool relocates_by_age = false;      // the same
+  bool is_scatter_suspended = false;  // most new scattered records stay in the CommitLog
+  bool is_erasing = false;            // the latest moves include those for erasure
   std::map<PartitionId, Failures> failures;
 
   LogPosition rewritten_into;  // the file that was active when the internal topics were last rewritten for erasure

@@ -91,7 +91,7 @@ class LongLog {
     world.clean();
     return (world.counters().surveyed_spans - before) / partitions;
   }
-  const SpaceReport& space() const { return world.cleaner->status()->space; }
+  const SpaceReport& space() const { return *world.cleaner->status()->space; }
 
   void expect_log_start(int topic, std::int64_t start) {
     const PartitionView view = world.view(topic);

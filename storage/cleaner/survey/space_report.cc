@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <functional>
 #include <vector>
 
 #include "storage/cleaner/limits.h"
@@ -13,6 +14,7 @@ namespace {
 
 /// A range of file indexes, and how many spans of single files it stands for.
 struct PinnedRange {
+  SpaceReport::Topic* topic = nullptr;
   std::size_t begin = 0;
   std::size_t end = 0;
   std::int64_t spans = 0;
@@ -20,20 +22,20 @@ struct PinnedRange {
 
 /// `dead_below` has the dead bytes of all sealed files below each index. A merged span may skip some files of its
 /// range, and then counts with its share of them.
-std::int64_t sum_pinned_bytes(std::vector<PinnedRange>& ranges, std::span<const std::int64_t> dead_below) {
-  std::ranges::sort(ranges, {}, &PinnedRange::begin);
-  std::int64_t bytes = 0;
+void add_pinned_bytes(std::vector<PinnedRange>& ranges, std::span<const std::int64_t> dead_below) {
+  std::ranges::sort(ranges, [](const PinnedRange& one, const PinnedRange& other) {
+    return one.topic != other.topic ? std::less{}(one.topic, other.topic) : one.begin < other.begin;
+  });
   for (auto next = ranges.begin(); next != ranges.end();) {
     PinnedRange joined = *next;
-    for (++next; next != ranges.end() && next->begin < joined.end; ++next) {
+    for (++next; next != ranges.end() && next->topic == joined.topic && next->begin < joined.end; ++next) {
       joined.end = std::max(joined.end, next->end);
       joined.spans += next->spans;
     }
     const std::int64_t dead_bytes = dead_below[joined.end] - dead_below[joined.begin];
     const auto files = static_cast<std::int64_t>(joined.end - joined.begin);
-    bytes += joined.spans >= files ? dead_bytes : dead_bytes / files * joined.spans;
+    joined.topic->pinned_bytes += joined.spans >= files ? dead_bytes : dead_bytes / files * joined.spans;
   }
-  return bytes;
 }
 
 /// The most that deleting the partition's first `bytes` can leave on the disk, because a segment is freed whole.
@@ -58,19 +60,18 @@ SpaceReport report_space(const Survey& survey, std::span<const SharedFile> files
         report.files[files[index].position] = {files[index], sums[index].user_bytes + sums[index].internal_bytes};
     dead_below.push_back(dead_below.back() + (use.file.active ? 0 : use.dead_bytes()));
   }
-  std::map<SpaceReport::Topic*, std::vector<PinnedRange>> pinned;
+  std::vector<PinnedRange> ranges;
   for (const SurveyedPartition& partition : survey) {
-    SpaceReport::Topic& topic = report.topics[partition.topic_name];
-    std::vector<PinnedRange>& ranges = pinned[&topic];
+    SpaceReport::Topic& topic = report.topics.try_emplace(report.topics.end(), partition.topic_name)->second;
     for (const Span& span : partition.spans) {
       topic.live_bytes += span.bytes;
       topic.dead_bytes += span.dead_bytes.value_or(0);
       if (span.place == Span::Place::kRelocated) topic.relocated_bytes += span.bytes;
       const auto [begin, end] = file_indexes_of(span, files);
-      if (begin != end) ranges.push_back({begin, end, span.files});
+      if (begin != end) ranges.push_back({&topic, begin, end, span.files});
     }
   }
-  for (auto& [topic, ranges] : pinned) topic->pinned_bytes = sum_pinned_bytes(ranges, dead_below);
+  add_pinned_bytes(ranges, dead_below);
   return report;
 }
 

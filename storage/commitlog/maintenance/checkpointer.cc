@@ -4,7 +4,6 @@
 #include <chrono>
 #include <utility>
 
-#include "storage/commitlog/maintenance/state_snapshot.h"
 #include "storage/commitlog/state/checkpoint.h"
 #include "storage/files/file_drops.h"
 #include "storage/limits.h"
@@ -25,10 +24,10 @@ Result<void> store_drops_if_possible(FileSystem& files, const FileDrops& drops) 
 /// Visits every partition. It leaves out the slices of the files that are not sealed yet.
 std::int64_t estimate_checkpoint_bytes(const ShardState& state) {
   constexpr std::size_t kQueueBytes = 20;
-  std::size_t bytes = 0;
+  std::size_t bytes = state.files().size() * sizeof(LogPosition);
   for (const auto& [id, partition] : state.partitions())
-    bytes += kQueueBytes + partition.queue.run_count() * kCheckpointRunBytes;
-  return StateSnapshot::bytes_of(state) + static_cast<std::int64_t>(bytes);
+    bytes += encoded_size(state.record(partition)) + kQueueBytes + partition.queue.run_count() * kCheckpointRunBytes;
+  return static_cast<std::int64_t>(bytes);
 }
 
 /// One task's part of writing a checkpoint.

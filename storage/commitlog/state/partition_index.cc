@@ -1,5 +1,7 @@
 #include "storage/commitlog/state/partition_index.h"
 
+#include <boost/sort/spreadsort/integer_sort.hpp>
+
 #include <cstring>
 
 #include "protocol/base/check.h"
@@ -35,6 +37,15 @@ std::size_t PartitionIndex::HashTopic::operator()(const TopicId& topic) const {
 
 std::size_t PartitionIndex::Hash::operator()(const Key& key) const {
   return HashTopic{}(key.topic) + static_cast<std::size_t>(key.queue.value) * 0xC2B2'AE3D'27D4'EB4FU;
+}
+
+std::vector<PartitionId> PartitionIndex::ids() const {
+  std::vector<PartitionId> ids;
+  ids.reserve(by_id_.size());
+  for (const auto& [id, partition] : by_id_) ids.push_back(PartitionId{id});
+  boost::sort::spreadsort::integer_sort(ids.begin(), ids.end(),
+                                        [](PartitionId id, unsigned bits) { return id.value >> bits; });
+  return ids;
 }
 
 }  // namespace braid::storage

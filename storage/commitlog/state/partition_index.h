@@ -4,6 +4,7 @@
 #include <boost/unordered/unordered_flat_set.hpp>
 #include <cstddef>
 #include <cstdint>
+#include <vector>
 
 #include "storage/commitlog/state/shard_partition.h"
 #include "storage/types.h"
@@ -24,6 +25,8 @@ class PartitionIndex {
     return found == by_id_.end() ? nullptr : found->second;
   }
   bool has(const TopicId& topic) const { return topics_.contains(topic); }
+  /// In ascending order. Several times as fast as a walk over the partitions, which misses the cache for each.
+  std::vector<PartitionId> ids() const;
 
  private:
   struct Key {

@@ -49,6 +49,7 @@ class ShardState {
   const ShardPartition* partition(PartitionId id) const;
   const std::map<PartitionId, ShardPartition>& partitions() const { return partitions_; }
   std::map<PartitionId, ShardPartition>& partitions() { return partitions_; }
+  std::vector<PartitionId> partition_ids() const { return index_.ids(); }
   PartitionRecordView record(const ShardPartition& partition) const;
 
   /// The first positions of the log files that are there, with or without slices of partitions.
