@@ -187,6 +187,8 @@ class Copiers:
 
     def finish(self, counts: collections.Counter[str]) -> list[str]:
         findings = []
+        for copier in self.programs:
+            copier.kill()  # a reader may never reach the end of a partition that keeps growing
         for name, count in self._partition_counts.items():
             counts["records copied under faults"] += len(read_committed(self._bootstrap, f"{name}-output", count))
         for copier in self.programs:
