@@ -1,11 +1,14 @@
 #include "broker/cluster/testing/clients/client_connection.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <span>
 #include <string_view>
 #include <utility>
 
+#include "broker/directories/testing/machine/journal.h"
 #include "protocol/wire/frame.h"
 #include "protocol/wire/reader.h"
 #include "protocol/wire/writer.h"
@@ -76,6 +79,7 @@ bool ClientConnection::advance() {
     received_.insert(received_.end(), input.begin(), input.end());
     socket_->consume(input.size());
     reconnects_.reset();
+    is_silent_ = false;
   }
   while (std::optional<protocol::Bytes> response = take_response()) {
     const Done done = std::move(in_flight_.at(0).done);
@@ -83,6 +87,9 @@ bool ClientConnection::advance() {
     done(std::move(response));
   }
   if (!has_failed()) return has_input;
+  is_silent_ = !socket_->has_input_ended();
+  if (is_silent_)
+    trace_event(fmt::format("a client times out at broker {} with {} requests", broker_, in_flight_.size()));
   std::exchange(socket_, nullptr)->close();
   received_.clear();
   reconnect_at_ = virtual_now() + reconnects_.next();

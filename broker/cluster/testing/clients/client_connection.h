@@ -31,6 +31,8 @@ class ClientConnection {
   bool is_backing_off() const;
   /// Whether it takes another request.
   bool is_ready() const;
+  /// Whether the broker has sent nothing since a timeout.
+  bool is_silent() const { return is_silent_; }
   std::size_t in_flight_count() const { return in_flight_.size(); }
 
   void send(protocol::ByteView frame, std::chrono::milliseconds timeout, Done done);
@@ -55,6 +57,7 @@ class ClientConnection {
   protocol::Instant setup_deadline_;
   protocol::Instant reconnect_at_;
   Backoff reconnects_;
+  bool is_silent_ = false;
 };
 
 }  // namespace braid::broker

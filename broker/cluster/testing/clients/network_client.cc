@@ -35,11 +35,12 @@ bool NetworkClient::learn_leader(const NamedPartition& partition, KnownLeader le
   return std::exchange(known, leader).epoch < leader.epoch;
 }
 
+// A paused machine still accepts connections. A client that preferred them would never reach a broker that can help it.
 std::optional<HostId> NetworkClient::least_loaded_broker() {
   const auto load_of = [this](HostId broker) {
     const ClientConnection& connection = connections_.at(broker);
-    return std::tuple(connection.is_backing_off(), !connection.is_open(), !connection.is_ready(),
-                      connection.in_flight_count());
+    return std::tuple(connection.is_backing_off(), connection.is_silent(), !connection.is_open(),
+                      !connection.is_ready(), connection.in_flight_count());
   };
   std::vector<HostId> candidates = listed_brokers_;
   const auto first = static_cast<std::ptrdiff_t>(context_.random.below(candidates.size()));
