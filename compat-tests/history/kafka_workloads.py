@@ -167,6 +167,8 @@ class Copiers:
     """A TransactionalMessageCopier with an assigned partition, and one in a group. Both abort at random."""
 
     RECORDS = 30_000
+    # A copier with an assigned partition waits 60 s for its offset before it fences its predecessor, whose open transaction must time out first.
+    TIMEOUT_MS = 30_000
 
     def __init__(self, directory: pathlib.Path, bootstrap: str, admin: Admin) -> None:
         self._bootstrap, self._partition_counts = bootstrap, {"assigned": 1, "grouped": PARTITIONS}
@@ -180,7 +182,7 @@ class Copiers:
             JavaProgram(directory / f"copier-{name}.log", kafka.jars(), "org.apache.kafka.tools.TransactionalMessageCopier", "--broker-list", bootstrap,
                         "--input-topic", f"{name}-input", "--input-partition", 0, "--output-topic", f"{name}-output", "--consumer-group", name,
                         "--transactional-id", name, "--enable-random-aborts", "--use-group-metadata", *(["--group-mode"] if count > 1 else []),
-                        "--transaction-size", 5) for name, count in self._partition_counts.items()]
+                        "--transaction-timeout", self.TIMEOUT_MS, "--transaction-size", 5) for name, count in self._partition_counts.items()]
 
     def has_started(self) -> bool:
         return all("ProcessLoop" in copier.text() for copier in self.programs)
