@@ -109,7 +109,8 @@ struct ReadPlan {
   std::shared_ptr<const void> source = {};  // the implementation's
   LogStore* store = nullptr;                // set by a caller that mixes the plans of several stores
   MappingCache* mappings = nullptr;         // set by a caller that accepts batches in file mappings
-  bool avoids_disk = false;  // set by a caller that cannot wait: stale_read if from_memory no longer holds
+  bool avoids_disk = false;       // set by a caller that cannot wait: stale_read if from_memory no longer holds
+  Offset segment_end{INT64_MAX};  // of the relocated segment that is read; the records after it need another plan
 };
 
 /// The offsets [base, end) of a batch.

@@ -9,9 +9,11 @@ import select
 import tempfile
 import unittest
 
+from harness import http_pages
 from harness.broker import SANITIZED, Broker
 from harness.records_on_the_wire import PRODUCE_VERSION, create_topic, delete_topic, produce, record_batch
 from harness.schema_client import call, request, response_of
+from harness.server_process import wait_until
 from harness.wire import Client
 
 MIB = 1 << 20
@@ -70,6 +72,21 @@ class ResponseSize(unittest.TestCase):
             interleave(broker, 16, 1024)
             self.assertEqual(session_fetch_sizes(client, 16), [MIB // 2] * 16)
             self.assertEqual(session_fetch_sizes(client, 16, bytes_min=12 * MIB), [MIB] * 16)
+
+    def test_min_bytes_holds_across_relocated_segments(self):
+        with Broker({"flush.mode": "async", "log.cleaner.backoff.ms": 50, **http_pages.ON}) as broker, Client(broker.port) as client:
+            create_topic(broker.port, "t", 4, [("commitlog.relocate.after.ms", "1")])
+            interleave(broker, 4, 5)
+            wait_until(lambda: http_pages.scrape(broker).sum("braid_topic_relocated_bytes", topic="t") == 20 * len(BATCH), "the relocation")
+            call(client, "alter_configs", 1, {"resources": [{"resource_type": 2, "resource_name": "t", "configs": []}]})
+            interleave(broker, 4, 95)
+            for options, count in (({}, 5), ({"bytes_min": 300 << 10}, 100), ({"bytes_min": MIB, "wait_ms": 200}, 100),
+                                   ({"bytes_min": 30 << 10, "limit": 10 << 10}, 10)):
+                client.send(fetch_many_request(range(4), **options))
+                topic, = response_of("fetch", 4, client.receive_frame())["responses"]
+                for each in topic["partitions"]:
+                    starts = range(0, len(each["records"]), len(BATCH))
+                    self.assertEqual([int.from_bytes(each["records"][start:start + 8]) for start in starts], list(range(count)), options)
 
     def test_a_response_without_a_session_has_at_most_32_mib(self):
         with Broker({"flush.mode": "async"}) as broker, Client(broker.port) as client:

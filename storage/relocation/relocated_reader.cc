@@ -36,12 +36,14 @@ Result<ReadPlan> RelocatedReader::plan_read(PartitionId partition, const ReadReq
   if (!is_in_segments(partition, request.from)) return inner_.plan_read(partition, request);
   const auto* const tracked = table_.find(partition);
   if (request.from < tracked->entry->start) return make_error_code(StorageErrc::offset_out_of_range);
-  return ReadPlan{.partition = partition,
-                  .request = request,
-                  .generation = kRelocatedPlan,
-                  .from_memory = false,
-                  .source = std::make_shared<RelocatedRead>(
-                      RelocatedRead{tracked->entry, table_.version(), table_.segment_truncations()})};
+  ReadPlan plan{.partition = partition,
+                .request = request,
+                .generation = kRelocatedPlan,
+                .from_memory = false,
+                .source = std::make_shared<RelocatedRead>(
+                    RelocatedRead{tracked->entry, table_.version(), table_.segment_truncations()})};
+  plan.segment_end = segment_to_read(plan, *tracked->entry).info.end;
+  return plan;
 }
 
 Result<ReadBatches> RelocatedReader::read(const ReadPlan& plan) {

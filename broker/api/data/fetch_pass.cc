@@ -48,7 +48,7 @@ void FetchPass::begin(ByteShare granted) {
   number_ = session_.begin_pass();
   if (!may_shorten_) dissolve_backlog();
   next_news_ = session_.news().begin();
-  leaves_news_ = begins_with_backlog_ = has_remote_reads_ = is_shrunk_ = is_read_ = false;
+  leaves_news_ = begins_with_backlog_ = has_remote_reads_ = is_shrunk_ = is_read_ = ends_with_segment_ = false;
   windows_.reset();
   next_window_ = 0;
   if (is_full_fetch_) results_.reserve(session_.size());
@@ -211,6 +211,7 @@ void FetchPass::collect_outcomes() {
     result.error = to_kafka(outcome.error);
     result.batches = std::move(outcome.batches);
     result.has_more = outcome.has_more;
+    ends_with_segment_ = ends_with_segment_ || outcome.ends_with_segment;
     result.is_stale = outcome.stale;
     result.aborted_transactions = outcome.aborted;
   }
@@ -233,7 +234,8 @@ void FetchPass::drop_deferred_batches() {
 bool FetchPass::falls_short() const {
   if (!is_read_ || read_bytes() >= params_.min_bytes) return false;
   const auto is_cut = [](const FetchResult& result) { return result.has_records() && result.has_more; };
-  return !windows_->empty() || (is_shrunk_ && std::ranges::any_of(results_, is_cut));
+  return !windows_->empty() || (is_shrunk_ && std::ranges::any_of(results_, is_cut)) ||
+         (ends_with_segment_ && !reader_.joins_segments());
 }
 
 bool FetchPass::is_satisfied() const {
@@ -266,7 +268,10 @@ void FetchPass::commit(Reply& reply) {
 
 void FetchPass::discard() {
   session_.on_news = nullptr;
-  if (falls_short()) may_shorten_ = false;
+  if (falls_short()) {
+    may_shorten_ = false;
+    if (ends_with_segment_) reader_.join_segments(params_.min_bytes);
+  }
   // Later passes skip the partitions on which the client is up to date, so thousands of idle ones cost nothing.
   for (const FetchResult& result : results_) {
     // The response must list what this pass has found, also for the partitions in the backlog.

@@ -123,7 +123,8 @@ class FetchPass {
   std::size_t reserved_bytes_ = 0;  // the size of memory_ before the read
   bool lacks_memory_ = false;
   bool is_read_ = false;
-  bool is_shrunk_ = false;  // to the preferred size
+  bool is_shrunk_ = false;          // to the preferred size
+  bool ends_with_segment_ = false;  // some result does
   Changes changes_;
 };
 

@@ -2,10 +2,13 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <cstring>
 #include <utility>
 
+#include "protocol/base/check.h"
 #include "protocol/records/record_batch.h"
+#include "protocol/wire/reader.h"
 #include "storage/batches/gap_batch.h"
 #include "storage/env/mapped_file.h"
 
@@ -41,6 +44,12 @@ FetchedBatches merge_ranges(storage::ReadBatches read) {
   return merged;
 }
 
+/// The size of the first of these batches.
+std::size_t batch_bytes(protocol::ByteView batches) {
+  protocol::Reader length(batches.subspan(sizeof(std::int64_t)));
+  return protocol::kBatchPrefixBytes + static_cast<std::size_t>(length.i32());
+}
+
 }  // namespace
 
 bool is_only_header(protocol::ByteView batch) { return batch.size() == protocol::kBatchHeaderBytes; }
@@ -61,6 +70,16 @@ FetchedBatches FetchedBatches::pack(storage::ReadBatches read) {
   FetchedBatches packed = read.offsets.empty() ? concatenate(std::move(read)) : merge_ranges(std::move(read));
   packed.is_only_headers = is_only_headers;
   return packed;
+}
+
+void FetchedBatches::append(const FetchedBatches& next) {
+  protocol::check(!copied.empty() && !next.copied.empty(), "only copied batches are joined");
+  protocol::ByteView last(copied);
+  while (batch_bytes(last) < last.size()) last = last.subspan(batch_bytes(last));
+  if (is_gap_batch(last)) copied.resize(copied.size() - last.size());
+  copied.insert(copied.end(), next.copied.begin(), next.copied.end());
+  end = next.end;
+  is_only_headers = is_only_headers && next.is_only_headers;
 }
 
 }  // namespace braid::broker

@@ -27,6 +27,9 @@ struct FetchedBatches {
   /// and kafka-go panics at two adjacent batches without records. Of mapped bytes it reads only batches of that size.
   static FetchedBatches pack(storage::ReadBatches read);
 
+  /// Adds the batches that follow, with the same rule for gap batches. Both must be copied, and not empty.
+  void append(const FetchedBatches& next);
+
   std::size_t bytes() const { return copied.size() + mapped_bytes; }
   /// What the batches count against fetch.memory.bytes.
   std::size_t memory_bytes() const { return copied.size() + mapped_bytes / kMappedBytesPerMemoryByte; }

@@ -145,8 +145,36 @@ boost::asio::awaitable<void> VisibleReader::read(std::size_t bytes_max) {
   co_await done.wait();
 }
 
+bool VisibleReader::continue_reads() {
+  for (; !reads_.empty() && reads_.back().continued; reads_.pop_back()) {
+    const Outcome& next = reads_.back().outcome;
+    Outcome& joined = reads_[*reads_.back().continued].outcome;
+    joined.ends_with_segment = next.ends_with_segment;
+    if (next.batches.bytes() == 0) continue;  // after an error, the next fetch meets it
+    totals_.read_bytes -= joined.batches.bytes() + next.batches.bytes();
+    joined.batches.append(next.batches);
+    totals_.read_bytes += joined.batches.bytes();
+    joined.has_more = next.has_more;
+  }
+  const std::size_t count = reads_.size();
+  round_end_ = std::min(round_end_, count);
+  if (totals_.full || totals_.read_bytes >= joined_bytes_min_) return false;
+  for (std::size_t index = 0; index < count; ++index) {
+    const Read& cut = reads_[index];
+    const FetchedBatches& batches = cut.outcome.batches;
+    if (!cut.outcome.ends_with_segment || batches.copied.empty()) continue;
+    const Partition* const partition = registry_.find(cut.topic, cut.partition);
+    if (partition == nullptr || cut.version != LogVersion::of(*partition)) continue;
+    const std::size_t bytes_left = cut.request.bytes_max - std::min(cut.request.bytes_max, batches.bytes());
+    Read next{cut.topic, cut.partition, {batches.end, cut.request.end, bytes_left}, cut.isolation, cut.version};
+    next.continued = index;
+    reads_.push_back(std::move(next));
+  }
+  return reads_.size() > count;
+}
+
 VisibleReader::Round VisibleReader::plan_round(std::size_t bytes_max) {
-  if (round_end_ == reads_.size() || totals_.full) return Round::kNone;
+  if ((round_end_ == reads_.size() || totals_.full) && !continue_reads()) return Round::kNone;
   budget_ = {bytes_max - std::min(bytes_max, totals_.read_bytes), totals_.read_bytes == 0,
              totals_.first_batch_bytes_max};
   budget_.ends_together = totals_.first_batch_bytes_max > 0;
@@ -181,6 +209,7 @@ VisibleReader::Round VisibleReader::plan_round(std::size_t bytes_max) {
     expected_bytes += next.window_bytes > 0 ? next.window_bytes
                                             : std::min(totals_.portion_bytes, estimate_bytes(*partition, next.request));
     next.generation = plan->generation;
+    next.segment_end = plan->segment_end;
     if (mapped_reads_ != nullptr && !plan->from_memory) plan->mappings = mapped_reads_->mappings(partition->store());
     uses_mappings_ = uses_mappings_ || plan->mappings != nullptr;
     plans_.push_back(*std::move(plan));
@@ -235,6 +264,8 @@ void VisibleReader::store_round(Results results) {
       Packed packed(std::move(**result));
       each.outcome.has_more =
           packed.is_limited || (packed.batches.bytes() > 0 && packed.batches.end < each.request.end);
+      each.outcome.ends_with_segment =
+          each.outcome.has_more && !packed.is_limited && packed.batches.end >= each.segment_end;
       each.outcome.batches = std::move(packed.batches);
     }
     ++result;
@@ -270,10 +301,11 @@ void VisibleReader::finish_round(std::size_t bytes_max) {
       for (; round_end_ > index; --round_end_) reads_[round_end_ - 1].outcome = {};
       return;
     }
-    const std::size_t available = each.outcome.has_more ? std::max(bytes, each.request.bytes_max) : bytes;
+    const bool is_limited = each.outcome.has_more && !(joins_segments() && each.outcome.ends_with_segment);
+    const std::size_t available = is_limited ? std::max(bytes, each.request.bytes_max) : bytes;
     // If all partition limits fit, only an oversized first batch exceeds bytes_max, and Kafka keeps waiting then.
     const bool is_capped = bytes_max < totals_.requested_bytes;
-    totals_.full = totals_.full || (is_capped && each.outcome.has_more && totals_.read_bytes + available > bytes_max);
+    totals_.full = totals_.full || (is_capped && is_limited && totals_.read_bytes + available > bytes_max);
     totals_.lagging = totals_.lagging || is_a_segment_behind(each);
     totals_.read_bytes += bytes;
     totals_.mapped_bytes += each.outcome.batches.mapped_bytes;

@@ -41,6 +41,7 @@ class VisibleReader {
     bool stale = false;                                     // the partition changed during the read: read again
     bool trimmed = false;  // stale, because the records are being deleted; the partition will announce its new start
     bool pending = false;  // remote records are being loaded; the partition will announce when to read again
+    bool ends_with_segment = false;  // a relocated one, so it has more although its limit may have room
     RemoteAborts remote = {};
   };
 
@@ -61,6 +62,12 @@ class VisibleReader {
   void allow_large_first_batches() { totals_.first_batch_bytes_max = SIZE_MAX; }
   /// Keeps any batches without records, and not only gap batches, from taking the place of the first batch.
   void skip_empty_batches() { skips_empty_batches_ = true; }
+  /// Continues the reads that end with a segment until all together have this much. The batches are then copied.
+  void join_segments(std::size_t bytes_min) {
+    joined_bytes_min_ = bytes_min;
+    mapped_reads_ = nullptr;
+  }
+  bool joins_segments() const { return joined_bytes_min_ > 0; }
 
   /// Adds a read that begins at or above the log start, and ends at visible_end() at the latest. Returns its index for
   /// outcome().
@@ -120,7 +127,9 @@ class VisibleReader {
     std::uint64_t generation = 0;  // of its plan
     Outcome outcome = {};
     FilteredRead filtered = {};
-    std::size_t window_bytes = 0;  // expected of a read with a position_end
+    std::size_t window_bytes = 0;                         // expected of a read with a position_end
+    storage::Offset segment_end = {};                     // of its plan
+    std::optional<std::size_t> continued = std::nullopt;  // the index in reads_ of the read that this one continues
   };
   struct Totals {
     std::size_t requested_bytes = 0;
@@ -140,6 +149,8 @@ class VisibleReader {
   struct Packed;
 
   Read& append(const Partition& partition, storage::ReadRequest request, Isolation isolation);
+  /// After the last round: joins the finished continuations to their reads. Returns whether it has added new ones.
+  bool continue_reads();
   Round plan_round(std::size_t bytes_max);
   /// Returns nothing if the read has passed over all remote offsets, and continues in the local log.
   std::optional<Round> plan_remote_round(Read& remote, const Partition& partition);
@@ -165,6 +176,7 @@ class VisibleReader {
   boost::asio::io_context* copying_loop_ = &lane_.loop();
   bool is_speculative_ = false;
   bool skips_empty_batches_ = false;
+  std::size_t joined_bytes_min_ = 0;
   protocol::RecycledVector<Read> reads_;
   std::size_t first_ = 0;  // the index that add() returned for reads_[0]
   Totals totals_;
