@@ -80,11 +80,11 @@ class ResponseSize(unittest.TestCase):
             wait_until(lambda: http_pages.scrape(broker).sum("braid_topic_relocated_bytes", topic="t") == 20 * len(BATCH), "the relocation")
             call(client, "alter_configs", 1, {"resources": [{"resource_type": 2, "resource_name": "t", "configs": []}]})
             interleave(broker, 4, 95)
-            for options, count in (({}, 5), ({"bytes_min": 300 << 10}, 100), ({"bytes_min": MIB, "wait_ms": 200}, 100),
-                                   ({"bytes_min": 30 << 10, "limit": 10 << 10}, 10)):
+            for options, counts in (({}, [5] * 4), ({"bytes_min": 150 << 10}, [100, 100, 5, 5]), ({"bytes_min": MIB, "wait_ms": 1000}, [100] * 4),
+                                    ({"bytes_min": 40 << 10, "limit": 10 << 10}, [10] * 4)):
                 client.send(fetch_many_request(range(4), **options))
                 topic, = response_of("fetch", 4, client.receive_frame())["responses"]
-                for each in topic["partitions"]:
+                for each, count in zip(topic["partitions"], counts, strict=True):
                     starts = range(0, len(each["records"]), len(BATCH))
                     self.assertEqual([int.from_bytes(each["records"][start:start + 8]) for start in starts], list(range(count)), options)
 

@@ -150,7 +150,8 @@ bool VisibleReader::continue_reads() {
     const Outcome& next = reads_.back().outcome;
     Outcome& joined = reads_[*reads_.back().continued].outcome;
     joined.ends_with_segment = next.ends_with_segment;
-    if (next.batches.bytes() == 0) continue;  // after an error, the next fetch meets it
+    totals_.lagging = totals_.lagging || next.error || next.stale;  // the next fetch reads these records again
+    if (next.batches.bytes() == 0) continue;
     totals_.read_bytes -= joined.batches.bytes() + next.batches.bytes();
     joined.batches.append(next.batches);
     totals_.read_bytes += joined.batches.bytes();
@@ -158,16 +159,22 @@ bool VisibleReader::continue_reads() {
   }
   const std::size_t count = reads_.size();
   round_end_ = std::min(round_end_, count);
-  if (totals_.full || totals_.read_bytes >= joined_bytes_min_) return false;
-  for (std::size_t index = 0; index < count; ++index) {
+  if (totals_.full) return false;
+  // Joining copies on the lane, so only as many reads continue as the minimum is expected to need.
+  std::size_t expected_bytes = totals_.read_bytes;
+  for (std::size_t index = 0; index < count && expected_bytes < joined_bytes_min_; ++index) {
     const Read& cut = reads_[index];
     const FetchedBatches& batches = cut.outcome.batches;
     if (!cut.outcome.ends_with_segment || batches.copied.empty()) continue;
     const Partition* const partition = registry_.find(cut.topic, cut.partition);
-    if (partition == nullptr || cut.version != LogVersion::of(*partition)) continue;
+    if (partition == nullptr || cut.version != LogVersion::of(*partition)) {
+      totals_.lagging = true;
+      continue;
+    }
     const std::size_t bytes_left = cut.request.bytes_max - std::min(cut.request.bytes_max, batches.bytes());
     Read next{cut.topic, cut.partition, {batches.end, cut.request.end, bytes_left}, cut.isolation, cut.version};
     next.continued = index;
+    expected_bytes += estimate_bytes(*partition, next.request);
     reads_.push_back(std::move(next));
   }
   return reads_.size() > count;
