@@ -33,6 +33,7 @@ class StandaloneCommits;
 struct CommitBacklog;
 struct LoopTools;
 struct Node;
+struct ProduceBacklog;
 struct ServedApi;
 
 /// Where clients of one listener are told to connect.
@@ -68,6 +69,7 @@ struct ClientFacts {
   ConnectionUse use = ConnectionUse::kNone;
   std::shared_ptr<StandaloneCommits> standalone_commits = {};  // from its first OffsetCommit without membership
   std::shared_ptr<CommitBacklog> commit_backlog = {};          // from its first OffsetCommit
+  std::shared_ptr<ProduceBacklog> produce_backlog = {};        // from its first Produce
   std::string token_id = {};                                   // of the delegation token that it has logged in with
   std::string principal = "User:ANONYMOUS";
   Permissions permissions = {};                 // the dispatcher refreshes them for each request

@@ -1,11 +1,15 @@
 // Errors that are decided while the disk is stuck are sent without waiting for it.
 #include <gtest/gtest.h>
 
+#include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <thread>
 #include <variant>
 #include <vector>
 
+#include "broker/api/data/pending_produce.h"
 #include "broker/coordinator/transactions/transaction_coordinator.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/runtime/spawn.h"
@@ -17,6 +21,7 @@ namespace braid::broker::deposed_leader_test {
 namespace {
 
 using protocol::ErrorCode;
+using Errors = std::vector<ErrorCode>;
 
 constexpr std::int16_t kVersion = 9;
 constexpr std::int16_t kAcksAll = -1;
@@ -54,15 +59,43 @@ class DeposedLeader : public testing::Test {
     return request;
   }
 
-  /// Empty if there is no response yet.
-  std::optional<ErrorCode> result_of(std::uint64_t request) {
-    const std::optional<Completion> completion = node_.take_answer(request);
-    if (!completion) return std::nullopt;
-    const protocol::Bytes bytes = joined(std::get<Reply>(*completion));
-    const std::size_t header_bytes = reply_header_bytes({protocol::find_api(0), kVersion, 0});
-    return decode_produced(protocol::ByteView(bytes).subspan(header_bytes), kVersion).error;
+  /// Sends the next batch of one idempotent producer to each of the partitions.
+  std::uint64_t send_idempotent(const std::vector<std::int32_t>& indexes) {
+    std::vector<protocol::Bytes> bytes;
+    bytes.reserve(indexes.size());
+    BatchesByPartition batches;
+    for (const std::int32_t index : indexes) {
+      bytes.push_back(
+          batch_of_values({"a"}, {.producer_id = 7, .producer_epoch = 0, .base_sequence = sequences_[index]++}));
+      batches.emplace_back(index, bytes.back());
+    }
+    const std::uint64_t request = node_.send(produce_frame_for_each(batches, {.timeout_ms = 600'000}));
+    run_ready_jobs(node_);
+    return request;
   }
 
+  void pass_the_longest_delay() {
+    std::this_thread::sleep_for(2 * kNotLeaderDelayMax);
+    run_ready_jobs(node_);
+  }
+
+  /// Empty if there is no response yet.
+  std::optional<ErrorCode> result_of(std::uint64_t request) {
+    const Errors errors = results_of(request);
+    return errors.empty() ? std::nullopt : std::optional(errors.front());
+  }
+  Errors results_of(std::uint64_t request) {
+    const std::optional<Completion> completion = node_.take_answer(request);
+    if (!completion) return {};
+    const protocol::Bytes bytes = joined(std::get<Reply>(*completion));
+    const std::size_t header_bytes = reply_header_bytes({protocol::find_api(0), kVersion, 0});
+    Errors errors;
+    for (const Produced& each : decode_each_produced(protocol::ByteView(bytes).subspan(header_bytes), kVersion))
+      errors.push_back(each.error);
+    return errors;
+  }
+
+  std::map<std::int32_t, std::int32_t> sequences_;
   NarrowStore store_;
   ManualReplication replication_;
   TestNode node_{{}, &store_};
@@ -75,6 +108,41 @@ TEST_F(DeposedLeader, FailsAllPipelinedRequestsBeforeTheirFsync) {
   for (const std::uint64_t request : requests) EXPECT_EQ(result_of(request), ErrorCode::kNotLeaderOrFollower);
   resume_disk();
   EXPECT_EQ(node_.waiting_answers(), 0U) << "each request has one response";
+}
+
+TEST_F(DeposedLeader, AnIdempotentProducersErrorDoesNotWaitForAPartitionThatStays) {
+  const std::uint64_t earlier = send_idempotent({1});
+  const std::uint64_t both = send_idempotent({0, 1});
+  const std::uint64_t later = send_idempotent({1});
+  depose();
+  pass_the_longest_delay();
+  EXPECT_EQ(results_of(earlier), Errors{ErrorCode::kRequestTimedOut}) << "responses are sent in order";
+  EXPECT_EQ(results_of(both), (Errors{ErrorCode::kNotLeaderOrFollower, ErrorCode::kRequestTimedOut}));
+  EXPECT_EQ(result_of(later), std::nullopt);
+  resume_disk();
+  EXPECT_EQ(result_of(later), ErrorCode::kNone);
+  EXPECT_EQ(node_.waiting_answers(), 0U) << "each request has one response";
+}
+
+TEST_F(DeposedLeader, ARejectedRetryDoesNotWaitForAPartitionThatStays) {
+  depose();
+  const std::uint64_t earlier = send_idempotent({1});
+  EXPECT_EQ(result_of(send_idempotent({0})), ErrorCode::kNotLeaderOrFollower);
+  const std::uint64_t both = send_idempotent({1, 0});
+  pass_the_longest_delay();
+  EXPECT_EQ(result_of(earlier), ErrorCode::kRequestTimedOut);
+  EXPECT_EQ(results_of(both), (Errors{ErrorCode::kRequestTimedOut, ErrorCode::kNotLeaderOrFollower}));
+}
+
+TEST_F(DeposedLeader, AProducerThatWouldWriteDuplicatesGetsNoEarlyTimeout) {
+  const std::uint64_t stays = send(kAcksAll, 1);
+  const std::uint64_t moves = send(kAcksAll, 0);
+  depose();
+  pass_the_longest_delay();
+  EXPECT_EQ(result_of(moves), ErrorCode::kNotLeaderOrFollower);
+  EXPECT_EQ(result_of(stays), std::nullopt);
+  resume_disk();
+  EXPECT_EQ(result_of(stays), ErrorCode::kNone);
 }
 
 TEST_F(DeposedLeader, RefusesATransactionalBatchWithoutAskingItsCoordinator) {

@@ -20,12 +20,18 @@ PendingProduce::PendingProduce(Node& node, ProduceResults results, std::span<con
       local_waits_left_(local_waits) {}
 
 void PendingProduce::start(Node& node, ProduceResults results, std::span<const ProduceBatch> batches,
-                           const ProduceAppender& appender, std::optional<protocol::Instant> deadline) {
+                           const ProduceAppender& appender, std::optional<protocol::Instant> deadline,
+                           std::shared_ptr<ProduceBacklog> backlog) {
   PendingProduce& pending = node.lane.pending().add(
       std::make_unique<PendingProduce>(node, std::move(results), batches, appender.acknowledgements()));
   if (deadline) node.lane.deadlines().add(pending, *deadline);
+  if (std::ranges::any_of(batches, &ProduceBatch::has_producer_id)) {
+    pending.backlog_ = std::move(backlog);
+    pending.backlog_->requests.push_back(pending);
+  }
   auto next = pending.waits_.begin();
   for (const ProduceBatch& batch : batches) {
+    if (batch.result->error_code == ErrorCode::kNotLeaderOrFollower) pending.expedite_response();
     if (batch.is_rejected()) continue;
     PartitionWait& wait = *next++;
     wait.owner = &pending;
@@ -78,6 +84,18 @@ void PendingProduce::resolve(PartitionWait& wait, ErrorCode error) {
   wait.CommitHook::unlink();
   wait.Follower::unlink();
   --unresolved_count_;
+  if (error == ErrorCode::kNotLeaderOrFollower) expedite_response();
+}
+
+/// Requests leave the backlog here, so each is visited once.
+void PendingProduce::expedite_response() {
+  const protocol::Instant latest = node_.clock.now() + kNotLeaderDelayMax;
+  while (ProduceBacklogHook::is_linked()) {
+    PendingProduce& oldest = backlog_->requests.front();
+    backlog_->requests.pop_front();
+    if (oldest.due > latest) oldest.Deadline::Hook::unlink();
+    node_.lane.deadlines().add(oldest, latest);
+  }
 }
 
 /// Responds now, with `error` for the partitions that still wait.

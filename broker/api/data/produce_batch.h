@@ -27,6 +27,7 @@ struct ProduceBatch {
   boost::system::error_code validation_error;
   protocol::Bytes recompressed;
   std::vector<std::int64_t> tag_hashes;  // one for each record, or none
+  bool has_producer_id = false;
   bool is_transactional = false;
 
   // From the verification of its transaction.

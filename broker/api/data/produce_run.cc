@@ -33,6 +33,11 @@ MutableBytes same_range(protocol::ByteView source, protocol::ByteView part, Muta
                       : target.subspan(static_cast<std::size_t>(part.data() - source.data()), part.size());
 }
 
+std::shared_ptr<ProduceBacklog> backlog_of(ClientFacts& client) {
+  if (client.produce_backlog == nullptr) client.produce_backlog = std::make_shared<ProduceBacklog>();
+  return client.produce_backlog;
+}
+
 /// Appended records and bytes are counted by the ProduceAppender.
 void count_produce(const ProduceBatch& batch, TopicCounters& counters) {
   ++counters.produce_requests;
@@ -81,6 +86,7 @@ ProduceRun::ProduceRun(const RequestContext& context, const ProduceRequest& requ
       timeout_(request.timeout_ms),
       transactional_id_(request.transactional_id),
       is_from_admin_client_(context.client_id == "__admin_client"),
+      backlog_(backlog_of(context.client)),
       results_(context, request) {
   batches_.reserve(results_.partitions().size());
   for (const auto& topic : request.topic_data) add_batches(context, topic);
@@ -200,7 +206,7 @@ bool ProduceRun::append() {
     results_.complete_without_response();
   } else {
     const std::optional<protocol::Instant> deadline = response_deadline();
-    PendingProduce::start(node_, std::move(results_), batches_, appender, deadline);
+    PendingProduce::start(node_, std::move(results_), batches_, appender, deadline, std::move(backlog_));
   }
   return true;
 }

@@ -71,6 +71,7 @@ class ProduceRun final : public RoomWaiter, public Recycled {
   const std::chrono::milliseconds timeout_;
   const std::optional<std::string> transactional_id_;
   const bool is_from_admin_client_;
+  std::shared_ptr<ProduceBacklog> backlog_;
   ProduceResults results_;
   protocol::RecycledVector<ProduceBatch> batches_;  // one for each result
   storage::BatchLoan loan_;                         // set by take_frame()

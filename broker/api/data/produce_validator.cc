@@ -102,6 +102,7 @@ void ProduceValidator::validate_records(ProduceBatch& batch) {
       !context_.permissions.authorize(AclOperation::kClusterAction, kClusterResource))
     return batch.reject(ErrorCode::kClusterAuthorizationFailed);
 
+  batch.has_producer_id = protocol::RecordBatch(batch.records).has_producer_id();
   batch.is_transactional = has_transactional_header(batch.records);
   if (rules.header_observer != nullptr) batch.tag_hashes = tags.finish(valid->record_count);
   settle_timestamps(batch.records, *valid, rules);
