@@ -117,6 +117,14 @@ class Compare(CompareTest):
         self.assertEqual((one_topic["share"], one_topic["whole_range"]), (0.5, 20))
         self.assertAlmostEqual(one_topic["separate"], 1000 * one_topic["run_bytes"] / 2**20)
 
+    def test_scaling_in_the_steady_state_has_the_phases_of_the_site_and_no_backlog(self) -> None:
+        _, results = self.compare("--scaling", "--steady-state", "--partitions", "4", "--brokers", "shared-log", "--site-topics", "2", "--site-rate", "1000",
+                                  "--rounds", "1", "--steady-seconds", "0.2", "--read-seconds", "0.1")
+        site, = results["sites"]
+        self.assertNotIn("backlog", site)
+        self.assertEqual([phase["name"] for phase in site["phases"]], ["steady", "lagging", "cold-one", "cold-all"])
+        self.assertGreaterEqual(results["scaling"]["one_topic"][0]["run_bytes"], site["batch_bytes"], "a run has at least one batch")
+
     def test_scaling_fails_on_an_error_that_is_no_limit(self) -> None:
         _, results = self.compare(*SCALING, "--partitions", "4", "--brokers", "hybrid", "--topic-config", "max.message.bytes=100", status=1)
         self.assertEqual(results["scaling"]["limits"], [])

@@ -166,7 +166,7 @@ void add_compare_site_options(CLI::App& parser, bench::CompareOptions& options) 
       ->excludes("--quick");
   parser
       .add_flag("--scaling", options.scaling,
-                "chart the site from 120 to 100,000 partitions, with a --backlog of 1 GiB, as far as each broker runs")
+                "chart the site from 120 to 100,000 partitions; without --steady-state, with a --backlog of 1 GiB")
       ->excludes("--quick")
       ->excludes("--full")
       ->excludes("--cases");
@@ -221,7 +221,8 @@ void finish_compare_site(const CLI::App& parser, bench::CompareOptions& options)
     options.cases = {std::string(bench::kSiteCase)};
     if (options.partitions.empty())
       options.partitions.assign(bench::kScalingPartitions.begin(), bench::kScalingPartitions.end());
-    if (options.site.backlog_bytes == 0) options.site.backlog_bytes = bench::kScalingBacklogBytes;
+    if (options.site.backlog_bytes == 0 && !options.steady_state)
+      options.site.backlog_bytes = bench::kScalingBacklogBytes;
   }
   if (options.quick || options.steady_state || options.scaling) {
     const Lengths& lengths = options.steady_state ? kSteadyState : kQuick;

@@ -48,7 +48,7 @@ std::map<std::int32_t, OneTopicRow> one_topic_rows(const Results& results) {
   std::map<std::int32_t, OneTopicRow> rows;
   for (const SiteTurn& turn : results.sites) {
     if (!has_commit_log(turn.column) || rows.contains(turn.partitions)) continue;
-    const double run_bytes = ratio(turn.result.backlog_bytes, turn.result.backlog_runs);
+    const double run_bytes = turn.result.run_bytes;
     const double share = ratio(1, turn.result.topics);
     rows[turn.partitions] = {run_bytes, share, one_topic_rates(run_bytes, share, reference_disk(results).limits)};
   }

@@ -57,7 +57,7 @@ class SiteProducers::Sender final : public Dialogue {
       if (batch.bytes.empty()) group_.encode_batch(partition, batch);
       bytes += batch.bytes.size();
       const bool begins_run = sent.empty() || group_.partitions_[*sent.rbegin()].topic != partition.topic;
-      if (begins_run && group_.is_writing_backlog()) ++group_.backlog_runs_;
+      if (begins_run && (group_.is_writing_backlog() || group_.options_.backlog_bytes == 0)) ++group_.runs_;
       batches.push_back({partition.index, ByteView(batch.bytes), group_.topics_[partition.topic].name});
       sent.insert(*each);
       each = partition.unsent.empty() ? ready_.erase(each) : std::next(each);
@@ -307,7 +307,7 @@ void SiteProducers::report(SiteResult& result) const {
   result.offered_per_second = rate_;
   result.requests = requests_;
   result.batches = batches_;
-  result.backlog_runs = backlog_runs_;
+  result.run_bytes = ratio(options_.backlog_bytes > 0 ? result.backlog_bytes : bytes_.load(), runs_);
   result.topics = topics_.size();
   result.bytes = bytes_;
   result.reconnects += reconnects_;

@@ -124,7 +124,7 @@ class SiteProducers {
   std::vector<Latencies> timeline_;
   std::uint64_t requests_ = 0;
   std::uint64_t batches_ = 0;
-  std::uint64_t backlog_runs_ = 0;
+  std::uint64_t runs_ = 0;
   std::uint64_t reconnects_ = 0;
 
   std::atomic<bool> stopping_{false};

@@ -42,8 +42,10 @@ struct SiteResult {
   std::uint64_t bytes = 0;
   std::uint64_t reconnects = 0;
   std::size_t topics = 0;
+  /// The mean size of one topic's batches in one request: in the backlog if there is one, and otherwise in all
+  /// requests.
+  double run_bytes = 0;
   std::uint64_t backlog_bytes = 0;                        // of its batches
-  std::uint64_t backlog_runs = 0;                         // the batches of one topic in one request count as one
   double backlog_seconds = 0;                             // that writing it took
   std::optional<std::uint64_t> anonymous_bytes_max = {};  // of the broker's process
   std::optional<double> write_amplification = {};
