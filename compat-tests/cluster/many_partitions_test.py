@@ -15,6 +15,7 @@ PARTITIONS_PER_TOPIC = 100
 TOPICS = [f"topic-{number:03}" for number in range(300 if os.environ.get("BRAID_FULL") else 6)]
 PARTITIONS = len(TOPICS) * PARTITIONS_PER_TOPIC
 NOT_WRITTEN = {3, 5, 6, 19}  # UNKNOWN_TOPIC_OR_PARTITION, LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS
+REQUEST_TIMED_OUT = 7  # of a partition beside one that has moved; the retry must return the same offset
 CPU_SECONDS_MAX = 10
 
 
@@ -31,7 +32,8 @@ class Failover(unittest.TestCase):
                 left = {name: [index for index in indexes if (name, index) not in offsets] for name, indexes in led.get(broker.id, {}).items()}
                 with Client(broker.port) as client:
                     results = sweep(client, left)
-                self.assertLessEqual({error for error, _ in results.values()}, {0, *NOT_WRITTEN})
+                errors = {error for error, _ in results.values()}
+                self.assertLessEqual(errors, {0, *NOT_WRITTEN, *([REQUEST_TIMED_OUT] if 6 in errors else [])})
                 offsets.update({key: offset for key, (error, offset) in results.items() if error == 0})
             return len(offsets) == PARTITIONS
 

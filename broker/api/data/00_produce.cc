@@ -14,6 +14,7 @@
 //   REQUEST_TIMED_OUT after it. As in Kafka, min.insync.replicas is capped at the number of replicas.
 // - A broker that is not the writable leader, or stops being it, returns NOT_LEADER_OR_FOLLOWER. An error waits for no
 //   disk: a producer whose errors arrive one by one sends new batches in between, and its last retries are too old.
+//   So the other partitions of an idempotent producer may get an early REQUEST_TIMED_OUT; see PendingProduce.
 // - The requests of a connection are appended in order, and none waits for the fsync or the replicas of an earlier one.
 //   While a log has no space, requests wait in arrival order.
 // - A transactional batch without a transactional id fails the whole request. The first batch of a transaction in a

@@ -75,7 +75,7 @@ class DeposedLeader : public testing::Test {
   }
 
   void pass_the_longest_delay() {
-    std::this_thread::sleep_for(2 * kNotLeaderDelayMax);
+    std::this_thread::sleep_for(2 * kErrorDelayMax);
     run_ready_jobs(node_);
   }
 
@@ -122,6 +122,13 @@ TEST_F(DeposedLeader, AnIdempotentProducersErrorDoesNotWaitForAPartitionThatStay
   resume_disk();
   EXPECT_EQ(result_of(later), ErrorCode::kNone);
   EXPECT_EQ(node_.waiting_answers(), 0U) << "each request has one response";
+}
+
+TEST_F(DeposedLeader, TheErrorOfAShrunkIsrDoesNotWaitForAnotherPartition) {
+  const std::uint64_t both = send_idempotent({0, 1});
+  set_status({.has_enough_replicas = false, .replicates_synchronously = true, .requires_fsync = true});
+  pass_the_longest_delay();
+  EXPECT_EQ(results_of(both), (Errors{ErrorCode::kNotEnoughReplicasAfterAppend, ErrorCode::kRequestTimedOut}));
 }
 
 TEST_F(DeposedLeader, ARejectedRetryDoesNotWaitForAPartitionThatStays) {

@@ -84,12 +84,12 @@ void PendingProduce::resolve(PartitionWait& wait, ErrorCode error) {
   wait.CommitHook::unlink();
   wait.Follower::unlink();
   --unresolved_count_;
-  if (error == ErrorCode::kNotLeaderOrFollower) expedite_response();
+  if (error != ErrorCode::kNone) expedite_response();
 }
 
 /// Requests leave the backlog here, so each is visited once.
 void PendingProduce::expedite_response() {
-  const protocol::Instant latest = node_.clock.now() + kNotLeaderDelayMax;
+  const protocol::Instant latest = node_.clock.now() + kErrorDelayMax;
   while (ProduceBacklogHook::is_linked()) {
     PendingProduce& oldest = backlog_->requests.front();
     backlog_->requests.pop_front();

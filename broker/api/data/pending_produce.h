@@ -20,9 +20,9 @@
 
 namespace braid::broker {
 
-/// How long a NOT_LEADER_OR_FOLLOWER for an idempotent producer may wait for the results of other partitions. It is
+/// How long the error of a batch that a new leader may have can wait for the commits of other partitions. It is
 /// long enough for a healthy commit, and too short for the producer to find the new leader and send five more batches.
-inline constexpr std::chrono::milliseconds kNotLeaderDelayMax{20};
+inline constexpr std::chrono::milliseconds kErrorDelayMax{20};
 
 using ProduceBacklogHook = boost::intrusive::list_base_hook<boost::intrusive::tag<ProduceBacklog>,
                                                             boost::intrusive::link_mode<boost::intrusive::auto_unlink>>;
@@ -33,9 +33,10 @@ using ProduceBacklogHook = boost::intrusive::list_base_hook<boost::intrusive::ta
 /// error never waits for its own partition's disk. The request's frame is not kept. Lane only.
 ///
 /// A producer that learns of a new leader elsewhere keeps writing to it, and a leader remembers only five batches. A
-/// late retry of a batch that it has replicated would be out of order. So NOT_LEADER_OR_FOLLOWER shortens the deadline
-/// of its request, and of the earlier ones on the connection, whose responses must be sent first. That is done only for
-/// idempotent producers, because a timeout makes others write duplicates.
+/// late retry of a batch that it has replicated would be out of order. So an error after the append, and
+/// NOT_LEADER_OR_FOLLOWER for what may be a retry, shortens the deadline of its request, and of the earlier ones on the
+/// connection, whose responses must be sent first. That is done only for idempotent producers, because a timeout makes
+/// others write duplicates.
 class PendingProduce final : public PendingOperation, public ProduceBacklogHook, private AckWaiter, private Deadline {
  public:
   /// Call it in the job that appended the batches. At the deadline, partitions that still wait get REQUEST_TIMED_OUT,
