@@ -14,6 +14,7 @@ from harness.broker import SANITIZED, Broker
 from harness.records_on_the_wire import PRODUCE_VERSION, create_topic, delete_topic, produce, record_batch
 from harness.schema_client import call, request, response_of
 from harness.server_process import wait_until
+from harness.transaction_calls import Fetched, Producer, Session
 from harness.wire import Client
 
 MIB = 1 << 20
@@ -87,6 +88,28 @@ class ResponseSize(unittest.TestCase):
                 for each, count in zip(topic["partitions"], counts, strict=True):
                     starts = range(0, len(each["records"]), len(BATCH))
                     self.assertEqual([int.from_bytes(each["records"][start:start + 8]) for start in starts], list(range(count)), options)
+
+    def test_a_response_that_joins_segments_lists_the_aborted_transactions_of_all(self):
+        with Broker({"flush.mode": "async", "log.cleaner.backoff.ms": 50, **http_pages.ON}) as broker, contextlib.closing(Session(broker.port)) as session:
+            session.create("t", configs={"commitlog.relocate.after.ms": 1})
+            producer = Producer(session, "one")
+
+            def write(name):
+                for commit in (False, True):
+                    producer.send("t", f"{name}, {'committed' if commit else 'aborted'}")
+                    producer.end(commit)
+
+            write("relocated")
+            wait_until(lambda: session.offset_at("t") == 4, "the markers")
+            stored = sum(len(each["records"]) for each in session.call(("t", 0), "fetch", 10, **fetch_fields([0]))["responses"][0]["partitions"])
+            wait_until(lambda: http_pages.scrape(broker).sum("braid_topic_relocated_bytes", topic="t") >= stored, "the relocation")
+            session.call(None, "alter_configs", 1, resources=[{"resource_type": 2, "resource_name": "t", "configs": []}])
+            write("in the log")
+            wait_until(lambda: session.offset_at("t") == 8, "the markers")
+            self.assertLess(session.fetch("t").end, 8, "without min_bytes, a response ends with its segment")
+            response = session.call(("t", 0), "fetch", 10, isolation_level=1, **fetch_fields([0], bytes_min=MIB // 2, wait_ms=200))
+            fetched = Fetched(0, response["responses"][0]["partitions"][0])
+            self.assertEqual([value for _, _, value in fetched.records], ["relocated, committed", "in the log, committed"])
 
     def test_a_response_without_a_session_has_at_most_32_mib(self):
         with Broker({"flush.mode": "async"}) as broker, Client(broker.port) as client:

@@ -150,7 +150,7 @@ bool VisibleReader::continue_reads() {
     const Outcome& next = reads_.back().outcome;
     Outcome& joined = reads_[*reads_.back().continued].outcome;
     joined.ends_with_segment = next.ends_with_segment;
-    totals_.lagging = totals_.lagging || next.error || next.stale;  // the next fetch reads these records again
+    totals_.cannot_continue = totals_.cannot_continue || next.error || next.stale;
     if (next.batches.bytes() == 0) continue;
     totals_.read_bytes -= joined.batches.bytes() + next.batches.bytes();
     joined.batches.append(next.batches);
@@ -168,7 +168,7 @@ bool VisibleReader::continue_reads() {
     if (!cut.outcome.ends_with_segment || batches.copied.empty()) continue;
     const Partition* const partition = registry_.find(cut.topic, cut.partition);
     if (partition == nullptr || cut.version != LogVersion::of(*partition)) {
-      totals_.lagging = true;
+      totals_.cannot_continue = true;
       continue;
     }
     const std::size_t bytes_left = cut.request.bytes_max - std::min(cut.request.bytes_max, batches.bytes());

@@ -111,8 +111,9 @@ class VisibleReader {
   std::size_t memory_bytes() const;
   /// What counts towards min_bytes. Kafka sends partial batches, so a partition that has more counts with its limit.
   std::size_t available_bytes() const { return totals_.available_bytes; }
-  /// Whether to respond regardless of min_bytes: the response is full, or the consumer is a segment behind.
-  bool must_respond() const { return totals_.full || totals_.lagging; }
+  /// Whether to respond regardless of min_bytes: the response is full, the consumer is a segment behind, or a read
+  /// could not continue into the next segment.
+  bool must_respond() const { return totals_.full || totals_.lagging || totals_.cannot_continue; }
   /// Whether any outcome is pending.
   bool awaits_remote() const { return totals_.awaits_remote; }
   void clear();
@@ -143,6 +144,7 @@ class VisibleReader {
     std::size_t expected_bytes = 0;
     bool full = false;
     bool lagging = false;
+    bool cannot_continue = false;  // the next fetch reads those records again
     bool awaits_remote = false;
   };
   enum class Round : std::uint8_t { kNone, kOnLane, kOnLoop, kOnDisks, kFiltered };
