@@ -2,7 +2,8 @@
 """Rewrites the generated parts of docs/operations/performance.md and the README from the results of `braid compare --steady-state`.
 The site's tables come from runs on a modelled disk, and those of the other cases from a run on the local disk, as the text around them says.
 The README's table shows a single run, the site at the fewest partitions, so that its figures come from one commit and one machine.
-Runs with --scaling on a modelled disk have a section of their own. The README's reasons to use Braid quote all three kinds of run.
+Runs with --scaling on a modelled disk continue the site to more partitions, in a section of their own whose chart shows both.
+The README's reasons to use Braid quote all three kinds of run.
 
 usage: publish.py RESULTS_JSON ...
 """
@@ -44,8 +45,10 @@ def problems_of(results: Json) -> list[str]:
         return ["results of --simulate-disk and --like are not published"]
     if results.get("scaling") and not results["disk_model"]:
         return ["results of --scaling are published only from a modelled disk"]
-    if not results.get("read_seconds_min") and not results.get("scaling"):
+    if not results.get("read_seconds_min"):
         return ["it was measured without --steady-state"]
+    if any("backlog" in site for site in results["sites"]):
+        return ["it was measured with --backlog, whose batches differ between the brokers"]
     return [*results["failures"], *([] if results["complete"] else ["the run was interrupted"])]
 
 
@@ -135,10 +138,11 @@ def publish_local(run: Json, root: pathlib.Path) -> None:
                                                    "The same run measured what each kind of work costs the broker:", table([run], COSTS, with_kafka=False)])
 
 
-def publish_scaling(runs: list[Json], root: pathlib.Path) -> None:
-    run, site = merged(runs), next(site for run in runs for site in run["sites"])
-    (root / SCALING_CHART).write_text(scaling_svg(run), encoding="utf-8")
-    replace_generated(root / PAGE, SCALING_MARKERS, [*scaling_paragraphs(run, site, "../images/scaling.svg"), *reservations(runs), *conditions(runs)])
+def publish_scaling(runs: list[Json], site_runs: list[Json], root: pathlib.Path) -> None:
+    """The chart includes the site's runs, whose figures stand only in their own table."""
+    (root / SCALING_CHART).write_text(scaling_svg(merged(runs, site_runs)), encoding="utf-8")
+    measured = [run for run in runs if run["sites"]]
+    replace_generated(root / PAGE, SCALING_MARKERS, [*scaling_paragraphs(merged(runs, []), caption(measured), "../images/scaling.svg"), *conditions(runs)])
 
 
 def publish(paths: list[pathlib.Path], root: pathlib.Path) -> None:
@@ -156,7 +160,7 @@ def publish(paths: list[pathlib.Path], root: pathlib.Path) -> None:
         publish_site(modelled, root)
         published.append("the site")
     if any(run["sites"] for run in scaling):
-        publish_scaling(scaling, root)
+        publish_scaling(scaling, [run for run in modelled if run["sites"]], root)
         published.append("the chart by partition count")
     if local:
         publish_local(local[-1], root)

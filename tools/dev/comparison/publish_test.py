@@ -13,12 +13,14 @@ import unittest
 from xml.etree import ElementTree
 
 from chart import Json, number_text
-from compare.compare_test import DESIGNS, SCALING, CompareTest
+from compare.compare_test import DESIGNS, CompareTest
 from publish import CHART, LOCAL_MARKERS, PAGE, REASONS_MARKERS, ROOT, SCALING_CHART, SCALING_MARKERS, SITE_MARKERS, generated, publish, publish_headlines
 from reasons import reasons_list
 from tables import HEADLINES, cell_text
 
 HEAD = "| partitions | measure | shared log | log per partition | hybrid |\n"
+STEADY_SITE = ("--steady-state", "--site-topics", "2", "--site-rate", "1000", "--rounds", "1", "--steady-seconds", "0.2", "--read-seconds", "0.1",
+               "--disk-model", "1,000 IOPS, 40 MiB/s")
 
 
 class Publishing(CompareTest):
@@ -91,7 +93,8 @@ class Publishing(CompareTest):
     def test_the_runs_of_scaling_make_one_chart_and_leave_the_other_figures(self):
         paths = []
         for broker, partitions_max in (("shared-log", 3), ("hybrid", 20)):
-            _, results = self.compare(*SCALING, "--partitions", "2,4", "--brokers", broker, "--override", f"max.broker.partitions={partitions_max}")
+            _, results = self.compare("--scaling", *STEADY_SITE, "--partitions", "2,4", "--brokers", broker,
+                                      "--override", f"max.broker.partitions={partitions_max}")
             paths.append((self.out / "results.json").rename(self.directory / f"{broker}.json"))
         publish(paths, self.directory)
         for name, markers in ((PAGE, SITE_MARKERS), (PAGE, LOCAL_MARKERS), ("README.md", SITE_MARKERS)):
@@ -105,6 +108,17 @@ class Publishing(CompareTest):
         chart = ElementTree.parse(self.directory / SCALING_CHART).getroot()
         self.assertEqual(len(chart.findall("{*}circle")), 9, "three results in each panel")
         self.assertIn("shared log: cannot run 4 partitions (max.broker.partitions)", chart.itertext())
+
+        site = json.loads(re.sub(r'"partitions": 2\b', '"partitions": 1', json.dumps(json.loads(paths[0].read_text()) | {"scaling": None})))
+        (self.directory / "site.json").write_text(json.dumps(site))
+        publish([self.directory / "site.json", *paths], self.directory)
+        self.assertEqual(len(ElementTree.parse(self.directory / SCALING_CHART).getroot().findall("{*}circle")), 12, "the chart begins with the site")
+        self.assertEqual(self.generated(PAGE, SCALING_MARKERS), text, "whose figures stand only in its own table")
+
+        results["sites"][0]["backlog"] = {"bytes": 1}
+        paths[1].write_text(json.dumps(results))
+        with self.assertRaisesRegex(SystemExit, "nothing was published.*--backlog"):
+            publish(paths, self.directory)
 
     def test_a_section_is_measured_once_and_only_publishing_changes_the_pages(self):
         self.compare("--steady-state", "--cases", "durable,cold-one", "--partitions", "2", "--rounds", "1", "--read-seconds", "0.02", "--bytes", "1MiB")

@@ -26,14 +26,13 @@ class Section:
     arguments: str
     is_on_volume: bool = True
     has_kafka: bool = True
-    jvm_warm_up_seconds: int = PUBLISHED_WARM_UP_SECONDS
 
 
-# One for each broker, so that an interruption loses little. The backlog warms Kafka up further.
-SCALING_SECTIONS = {f"scaling-{broker}": Section(f"--scaling --brokers {broker}", has_kafka=broker == "kafka", jvm_warm_up_seconds=30)
+SITE_SECTIONS = {"site": Section("--steady-state --cases site --partitions 120"), "many-partitions": Section("--steady-state --cases site --partitions 2400")}
+# The chart continues the site with these. There is one for each broker, so that an interruption loses little.
+SCALING_SECTIONS = {f"scaling-{broker}": Section(f"--steady-state --scaling --partitions 20000,100000 --brokers {broker}", has_kafka=broker == "kafka")
                     for broker in ("shared-log", "log-per-partition", "hybrid", "kafka")}
-SECTIONS = {"site": Section("--steady-state --cases site --partitions 120"),
-            "many-partitions": Section("--steady-state --cases site --partitions 2400"),
+SECTIONS = {**SITE_SECTIONS,
             "sustained": Section("--steady-state --cases sustained --cell-seconds 600", has_kafka=False),
             "local": Section("--steady-state --cases create,durable,defaults,bulk,warm,cold-one,cold-all,restart,transactions,retention,index --partitions 48",
                              is_on_volume=False),
@@ -61,13 +60,13 @@ def compare_on(volume: Model | None, gib: int, out: pathlib.Path, arguments: lis
         sys.exit(f"compare: {error}")
 
 
-def kafka_arguments(options: argparse.Namespace, arguments: list[str], warm_up_seconds: int = PUBLISHED_WARM_UP_SECONDS) -> list[str]:
+def kafka_arguments(options: argparse.Namespace, arguments: list[str]) -> list[str]:
     print("compare: locating Apache Kafka (Maven downloads it the first time)", file=sys.stderr)
     try:
         words = ["--kafka-home", options.kafka_home or str(kafka.home())]
     except fetched.NotRun as reason:
         sys.exit(f"compare: cannot get Apache Kafka (--no-kafka runs without it): {reason}")
-    return words + (["--jvm-warm-up", str(warm_up_seconds)] if options.publish and "--jvm-warm-up" not in option_names(arguments) else [])
+    return words + (["--jvm-warm-up", str(PUBLISHED_WARM_UP_SECONDS)] if options.publish and "--jvm-warm-up" not in option_names(arguments) else [])
 
 
 def option_names(arguments: list[str]) -> set[str]:
@@ -75,8 +74,7 @@ def option_names(arguments: list[str]) -> set[str]:
 
 
 def publish_sections(options: argparse.Namespace, arguments: list[str]) -> int:
-    """Measures each chosen section that this program has not completed with these arguments, and publishes all completed ones.
-    If only sections of --scaling are chosen, the others are left alone."""
+    """Measures each chosen section that this program has not completed with these arguments, and publishes all completed ones."""
     digest = hashlib.sha256(PROGRAM.read_bytes()).hexdigest()
     status = 0
     for name in options.sections or SECTIONS:
@@ -88,17 +86,16 @@ def publish_sections(options: argparse.Namespace, arguments: list[str]) -> int:
             continue
         print(f"compare: measuring section {name}", file=sys.stderr)
         stamp.unlink(missing_ok=True)
-        words = [*section.arguments.split(), *arguments, *(kafka_arguments(options, arguments, section.jvm_warm_up_seconds) if section.has_kafka else [])]
+        words = [*section.arguments.split(), *arguments, *(kafka_arguments(options, arguments) if section.has_kafka else [])]
         ended = compare_on(volume, options.volume_gib, options.out / name, words)
         if ended not in (0, 1):
             return ended
         status |= ended
         if ended == 0:
             stamp.write_text(identity)
-    wanted = SCALING_SECTIONS if set(options.sections or SECTIONS) <= set(SCALING_SECTIONS) else SECTIONS
-    completed = [name for name in wanted if (options.out / f"{name}.done").exists()]
+    completed = [name for name in SECTIONS if (options.out / f"{name}.done").exists()]
     publish([options.out / name / "results.json" for name in completed], ROOT)
-    if missing := [name for name in wanted if name not in completed]:
+    if missing := [name for name in SECTIONS if name not in completed]:
         print(f"compare: the tables lack new results of these sections: {', '.join(missing)}", file=sys.stderr)
     return status
 
@@ -118,7 +115,7 @@ def main() -> int:
     options, arguments = parser.parse_known_args()
     given = option_names(arguments)
     if options.scaling and options.publish and "--cases" not in given:
-        options.sections = options.sections or list(SCALING_SECTIONS)
+        options.sections = options.sections or [*SITE_SECTIONS, *SCALING_SECTIONS]
     elif options.scaling:
         arguments.append("--scaling")
     if options.volume and (options.results or {"--data", "--disk-model", "--simulate-disk"} & given):

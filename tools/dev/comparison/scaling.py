@@ -16,11 +16,11 @@ TOP, BOTTOM, LEGEND_TOP, LEGEND_PITCH = 92, 292, 358, 20
 DASHED = 'stroke="#1b2330" stroke-width="1.5" stroke-dasharray="5 4"'
 
 
-def merged(runs: list[Json]) -> Json:
-    """One run with the cells of all, and with the calculated limit as a metric of the shared log."""
+def merged(runs: list[Json], site_runs: list[Json]) -> Json:
+    """One run with the cells of all, and with the calculated limit as a metric of the shared log. `site_runs` were measured without --scaling."""
     units: dict[str, str] = {LIMIT: "MiB/s"}
     cells: dict[str, dict[int, Json]] = {}
-    for run in runs:
+    for run in (*runs, *site_runs):
         for partitions in {site["partitions"] for site in run["sites"]}:
             for metric in with_saturation_marks(at_partitions(run, partitions))["metrics"]:
                 units[metric["id"]] = metric["unit"]
@@ -30,7 +30,7 @@ def merged(runs: list[Json]) -> Json:
     cells[LIMIT] = {partitions: {"shared-log": dict.fromkeys(("median", "min", "max"), row["limit"])} for partitions, row in one_topic.items()}
     return runs[0] | {"metrics": [{"id": name, "unit": units[name], "rows": [{"partitions": count, "cells": rows[count]} for count in sorted(rows)]}
                                   for name, rows in cells.items()],
-                      "scaling": {"partitions": sorted({count for run in runs for count in run["scaling"]["partitions"]}),
+                      "scaling": {"partitions": sorted({*(count for run in runs for count in run["scaling"]["partitions"]), *cells["site_p99"]}),
                                   "limits": [limit for run in runs for limit in run["scaling"]["limits"]],
                                   "knows_disk_limits": runs[0]["scaling"]["knows_disk_limits"],
                                   "one_topic": [one_topic[count] for count in sorted(one_topic)]}}
@@ -123,12 +123,10 @@ def limit_text(run: Json, row: Json) -> str:
             f"The calculated limit of {number_text(row['limit'])} MiB/s assumes the best mix: reading through short gaps, and skipping long ones.")
 
 
-def scaling_paragraphs(run: Json, site: Json, image: str) -> list[str]:
-    """For the performance page. `site` is one of the turns."""
-    method = (f"Each broker first gets a backlog of {number_text(site['backlog']['bytes'] / 2**30)} GiB. Then the producers write "
-              f"{site['records_per_second']:,.0f} records per second, and a consumer reads the backlog from the disk: first one topic, and then all. "
-              f"These figures come from **{disk_text(run)}** and {run['machine']['cores']} cores, and from new log files, which are zeroed first. "
-              "[`braid compare --scaling`](../internals/comparison.md#scaling) draws the same chart on your machine.")
+def scaling_paragraphs(run: Json, caption: str, image: str) -> list[str]:
+    """For the performance page."""
+    method = ("The chart continues the [table above](#on-a-cloud-volume) to more partitions, with the same producers and the same method. "
+              "[`braid compare --scaling --steady-state`](../internals/comparison.md#scaling) draws it on your machine.")
     remarks = [*(each["text"] for each in run["scaling"]["limits"]), *(limit_text(run, row) for row in run["scaling"]["one_topic"][-1:])]
-    return ["## With many partitions", method, f"![Write latency and read rates by partition count]({image})", table([run], ROWS),
+    return ["## With many partitions", method, f"![Write latency and read rates by partition count]({image})", caption, table([run], ROWS),
             *(["\n".join(f"- {text}" for text in remarks)] if remarks else [])]
