@@ -54,9 +54,13 @@ void ClusterClock::receive(storage::AgeClock& ages, const ClusterImage& cluster,
 
 // The witness has also finished the waits for all earlier gaps, so only the last one matters.
 bool ClusterClock::was_absent_alone(const storage::AgeClock& ages, const StreamClock& witness) const {
-  if (ages.state().jumps.empty() || ages.state().jumps.back().offset_ms >= 0) return false;
-  const storage::AgeClock::Jump& gap = ages.state().jumps.back();
-  const std::int64_t left_at_ms = gap.to_ms + gap.offset_ms;
+  const std::vector<storage::AgeClock::Jump>& jumps = ages.state().jumps;
+  const auto last = std::find_if(jumps.rbegin(), jumps.rend(), [](const auto& jump) { return jump.offset_ms < 0; });
+  if (last == jumps.rend()) return false;
+  const storage::AgeClock::Jump& gap = *last;
+  // A clock that was ahead at the return has since been set back, which is part of the gap's offset.
+  const std::int64_t setback_ms = last == jumps.rbegin() ? 0 : std::prev(last)->offset_ms;
+  const std::int64_t left_at_ms = gap.to_ms + gap.offset_ms - setback_ms;
   // After a crash, the saved time is somewhat older than the end of the run.
   if (gap.spans_restart) return witness.running_since_ms <= left_at_ms + storage::kClockSaveIntervalMs;
   // A suspended machine had the right time before. A slow clock that was corrected must wait for its own timestamps.

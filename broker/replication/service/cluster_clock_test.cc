@@ -86,6 +86,30 @@ TEST_F(ClusterClockTest, ANewClusterDoesNotWait) {
   for (const BrokerId id : {1, 2, 3}) EXPECT_EQ(ages(id).gap_ms(), 0) << id;
 }
 
+TEST_F(ClusterClockTest, ABrokerThatReturnsWithAFastClockStopsWaitingWhenThatIsCorrected) {
+  stop(3);
+  pass(2 * kDay);
+  machines_[3].error_ms = 30 * kHour;
+  start(3);
+  pass(kSecond);
+  EXPECT_FALSE(expires(3));
+  machines_[3].error_ms = 0;
+  pass(kSecond);
+  EXPECT_TRUE(expires(3));
+}
+
+TEST_F(ClusterClockTest, ACorrectedClockDoesNotMakeAWitnessOfAPeerThatStartedLater) {
+  stop_all_for(2 * kDay);
+  for (const BrokerId id : {1, 2}) start(id);
+  pass(kDay + kHour);
+  machines_[3].error_ms = 3 * kDay;
+  start(3);
+  pass(kSecond);
+  machines_[3].error_ms = 0;
+  pass(kSecond);
+  EXPECT_GT(ages(3).gap_ms(), 0);
+}
+
 TEST_F(ClusterClockTest, AnEmptiedBrokerJoinsTheRestOfItsPeersWait) {
   stop_all_for(2 * kDay);
   empty(3);
