@@ -74,6 +74,19 @@ class ResponseSize(unittest.TestCase):
             self.assertEqual(session_fetch_sizes(client, 16), [MIB // 2] * 16)
             self.assertEqual(session_fetch_sizes(client, 16, bytes_min=12 * MIB), [MIB] * 16)
 
+    def test_min_bytes_holds_if_old_records_make_the_news_of_many_partitions_look_large(self):
+        partitions, small = 4400, record_batch(value=b"x")
+        with Broker({"flush.mode": "async"}) as broker, Client(broker.port) as client:
+            create_topic(broker.port, "t", partitions)
+            interleave(broker, partitions, 1, record_batch(value=b"x" * 5000))
+            fields = fetch_fields(range(partitions), bytes_min=partitions * len(small))
+            for each in fields["topics"][0]["partitions"]:
+                each["fetch_offset"] = 1
+            session = call(client, "fetch", 10, fields | {"max_wait_ms": 0, "session_epoch": 0})["session_id"]
+            interleave(broker, partitions, 1, small)
+            topic, = call(client, "fetch", 10, fields | {"topics": [], "session_id": session, "session_epoch": 1})["responses"]
+            self.assertEqual(sum(len(each["records"]) for each in topic["partitions"]), fields["min_bytes"])
+
     def test_min_bytes_holds_across_relocated_segments(self):
         with Broker({"flush.mode": "async", "log.cleaner.backoff.ms": 50, **http_pages.ON}) as broker, Client(broker.port) as client:
             create_topic(broker.port, "t", 4, [("commitlog.relocate.after.ms", "1")])

@@ -81,7 +81,7 @@ bool FetchPass::plan_step() {
 
 /// An incremental response need not list every partition, and those that are left come first in the next one.
 bool FetchPass::has_planned_enough() const {
-  return !is_full_fetch_ && !has_remote_reads_ && reader_.size() >= kPlannedReadsMin &&
+  return may_shorten_ && !is_full_fetch_ && !has_remote_reads_ && reader_.size() >= kPlannedReadsMin &&
          reader_.expected_bytes() >=
              std::min(params_.max_bytes, std::max(kFetchResponseBytesPreferred, params_.min_bytes));
 }
@@ -234,14 +234,13 @@ void FetchPass::drop_deferred_batches() {
 bool FetchPass::falls_short() const {
   if (!is_read_ || read_bytes() >= params_.min_bytes) return false;
   const auto is_cut = [](const FetchResult& result) { return result.has_records() && result.has_more; };
-  return !windows_->empty() || (is_shrunk_ && std::ranges::any_of(results_, is_cut)) ||
+  return leaves_news_ || !windows_->empty() || (is_shrunk_ && std::ranges::any_of(results_, is_cut)) ||
          (ends_with_segment_ && !reader_.joins_segments());
 }
 
 bool FetchPass::is_satisfied() const {
   if (has_deferred_batches()) return false;
-  const bool has_enough =
-      reader_.must_respond() || reader_.available_bytes() >= params_.min_bytes || (leaves_news_ && read_bytes() > 0);
+  const bool has_enough = reader_.must_respond() || reader_.available_bytes() >= params_.min_bytes;
   return (has_enough && !lacks_memory_ && !falls_short()) || session_.empty() ||
          std::ranges::any_of(results_, &FetchResult::is_urgent);
 }
