@@ -28,11 +28,11 @@ class Section:
     has_kafka: bool = True
 
 
-SITE_SECTIONS = {"site": Section("--steady-state --cases site --partitions 120"), "many-partitions": Section("--steady-state --cases site --partitions 2400")}
 # The chart continues the site with these. There is one for each broker, so that an interruption loses little.
 SCALING_SECTIONS = {f"scaling-{broker}": Section(f"--steady-state --scaling --partitions 20000,100000 --brokers {broker}", has_kafka=broker == "kafka")
                     for broker in ("shared-log", "log-per-partition", "hybrid", "kafka")}
-SECTIONS = {**SITE_SECTIONS,
+SECTIONS = {"site": Section("--steady-state --cases site --partitions 120"),
+            "many-partitions": Section("--steady-state --cases site --partitions 2400"),
             "sustained": Section("--steady-state --cases sustained --cell-seconds 600", has_kafka=False),
             "local": Section("--steady-state --cases create,durable,defaults,bulk,warm,cold-one,cold-all,restart,transactions,retention,index --partitions 48",
                              is_on_volume=False),
@@ -107,7 +107,7 @@ def main() -> int:
     parser.add_argument("--no-kafka", action="store_true", help="compare only the three layouts")
     parser.add_argument("--publish", action=argparse.BooleanOptionalAction, default=False,
                         help="measure all sections, or the given --cases, and rewrite docs/operations/performance.md and the README")
-    parser.add_argument("--scaling", action="store_true", help="the chart from 120 to 100,000 partitions; with --publish, only its sections")
+    parser.add_argument("--scaling", action="store_true", help="the chart from 120 to 100,000 partitions; with --publish, all sections on the volume")
     parser.add_argument("--sections", nargs="+", choices=list(SECTIONS), help="with --publish: measure only these")
     parser.add_argument("--again", action="store_true", help="with --publish: also measure the sections that this program has completed")
     parser.add_argument("--results", nargs="+", type=pathlib.Path, metavar="FILE", help="with --publish: measure nothing, and publish these results.json")
@@ -115,7 +115,7 @@ def main() -> int:
     options, arguments = parser.parse_known_args()
     given = option_names(arguments)
     if options.scaling and options.publish and "--cases" not in given:
-        options.sections = options.sections or [*SITE_SECTIONS, *SCALING_SECTIONS]
+        options.sections = options.sections or [name for name, section in SECTIONS.items() if section.is_on_volume]
     elif options.scaling:
         arguments.append("--scaling")
     if options.volume and (options.results or {"--data", "--disk-model", "--simulate-disk"} & given):

@@ -21,6 +21,7 @@ SITE_DETAILS = {"site_p99": "**Write latency, p99**", "site_p50": "Write latency
                 "cold_topic_p99": "Write latency meanwhile, p99",
                 "replay_rate": "**All topics from disk**", "replay_disk_reads": "Disk reads", "replay_read_amplification": "Bytes read per byte",
                 "replay_p99": "Write latency meanwhile, p99",
+                "site_memory": "**Peak anonymous memory**",
                 "sustained_rate": "**Highest sustained write rate**", "sustained_write_amplification": "Bytes written per byte at that rate",
                 "sustained_p99": "Write latency at that rate, p99"}
 COSTS = {"fsyncs_per_ack": "fsyncs for a small durable write", "durable_cpu": "CPU for a small durable write", "transaction_cpu": "CPU for a transaction",
