@@ -80,6 +80,26 @@ TEST(HoldDown, ACoordinatorThatLacksALinkMovesToAHeldDownBrokerOnlyIfNoOtherIsBe
   }
 }
 
+TEST(HoldDown, APartitionWithoutACoordinatorMovesOnlyFromABrokerThatLacksSeveralLinks) {
+  const StreamStatus complaint{.unreachable_leaders = 1, .cannot_call_receiver = true};
+  struct Case {
+    const char* name;
+    Statuses heard;
+    BrokerId expected;
+  };
+  const std::vector<Case> cases{
+      {"one link", {{2, complaint}, {3, {}}, {4, {}}}, kNoBroker},
+      {"two links", {{2, complaint}, {3, complaint}, {4, {}}}, 4},
+      {"no better", {{2, complaint}, {3, complaint}, {4, {.unreachable_leaders = 2}}}, kNoBroker}};
+  for (const Case& each : cases) {
+    Coordinator leader({1, 4});
+    leader.broker.has_coordinator = false;
+    leader.acknowledge();
+    const auto proposal = leader.run(each.heard);
+    EXPECT_EQ(proposal ? proposal->successor : kNoBroker, each.expected) << each.name;
+  }
+}
+
 TEST(HoldDown, ABrokerThatHasHandedOverStaysImpairedAfterTheRepair) {
   Coordinator coordinator({1, 2, 3});
   coordinator.acknowledge();

@@ -78,7 +78,8 @@ BrokerId better_leader(ReplicatorContext& context, TrackedReplica& replica) {
   const bool is_slow = context.table.slow_latency_ms(replica) > 0;
   const BrokerIds& lost = context.contacts.lost_routes();
   const bool is_unreachable = !lost.empty() && context.contacts.reaches_no_broker();
-  const bool lacks_route = !lost.empty() && context.host.hosts_coordinator(replica.key);
+  // With two broken links, all replicas of a coordinator may be out of reach, so moving the coordinator is not enough.
+  const bool lacks_route = lost.size() >= (context.host.hosts_coordinator(replica.key) ? 1U : 2U);
   if ((!is_slow && !is_unreachable && !lacks_route) || state.phase != PartitionPhase::kServing ||
       state.isr.size() < 2 || !context.brokers.has_feature(FeatureLevel::kPartialFailures))
     return kNoBroker;

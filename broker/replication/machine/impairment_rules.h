@@ -15,8 +15,9 @@ bool keeps_out_slow_follower(const ReplicatorContext& context, const TrackedRepl
                              const FollowerProgress& follower);
 
 /// The in-sync follower that should lead instead, because it is much faster, because requests fail between this broker
-/// and all others, or because the partition has a coordinator and the follower reaches more leaders. kNoBroker if there
-/// is none. Schedules the replica for the next tick if a peer's next status may change that, and begins the hold-down.
+/// and all others, or because the follower reaches more leaders and either the partition has a coordinator or this
+/// broker lacks several links. kNoBroker if there is none. Schedules the replica for the next tick if a peer's next
+/// status may change that, and begins the hold-down.
 BrokerId better_leader(ReplicatorContext& context, TrackedReplica& replica);
 
 /// Without etcd the ISR cannot shrink, so producers would wait in vain and not look for another leader.
