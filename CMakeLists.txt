@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(braid VERSION 0.6.0 LANGUAGES CXX)
+project(braid VERSION 0.7.0 LANGUAGES CXX)
 
 # One target per layer box: base <- wire <- records <- {messages, storage} <- broker <- tools. The include lines are checked by tools/dev/tidy.
 set(CMAKE_CXX_STANDARD 20)

@@ -8,4 +8,4 @@
 Each of these imports only those above it. `cli` is the command.
 """
 
-__version__ = "0.6.0"
+__version__ = "0.7.0"

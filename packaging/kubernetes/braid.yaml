@@ -128,7 +128,7 @@ spec:
             matchLabels: {app.kubernetes.io/name: braid}
       containers:
         - name: braid
-          image: registry.example/braid:0.6.0
+          image: registry.example/braid:0.7.0
           envFrom:
             - configMapRef: {name: braid-maintenance, optional: true}  # a variable in `env` would restart every broker
           env:
