@@ -5,11 +5,9 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <thread>
 #include <variant>
 #include <vector>
 
-#include "broker/api/data/pending_produce.h"
 #include "broker/coordinator/transactions/transaction_coordinator.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/runtime/spawn.h"
@@ -74,9 +72,16 @@ class DeposedLeader : public testing::Test {
     return request;
   }
 
-  void pass_the_longest_delay() {
-    std::this_thread::sleep_for(2 * kErrorDelayMax);
-    run_ready_jobs(node_);
+  /// Empty if the response does not come long before the request's own timeout.
+  Errors await_results(std::uint64_t request) {
+    const protocol::Instant deadline = node_.node().clock.now() + std::chrono::minutes(1);
+    Errors errors;
+    node_.run_until([&] {
+      if (node_.node().clock.now() > deadline) return true;
+      if (errors.empty()) errors = results_of(request);
+      return !errors.empty();
+    });
+    return errors;
   }
 
   /// Empty if there is no response yet.
@@ -115,9 +120,8 @@ TEST_F(DeposedLeader, AnIdempotentProducersErrorDoesNotWaitForAPartitionThatStay
   const std::uint64_t both = send_idempotent({0, 1});
   const std::uint64_t later = send_idempotent({1});
   depose();
-  pass_the_longest_delay();
-  EXPECT_EQ(results_of(earlier), Errors{ErrorCode::kRequestTimedOut}) << "responses are sent in order";
-  EXPECT_EQ(results_of(both), (Errors{ErrorCode::kNotLeaderOrFollower, ErrorCode::kRequestTimedOut}));
+  EXPECT_EQ(await_results(earlier), Errors{ErrorCode::kRequestTimedOut}) << "responses are sent in order";
+  EXPECT_EQ(await_results(both), (Errors{ErrorCode::kNotLeaderOrFollower, ErrorCode::kRequestTimedOut}));
   EXPECT_EQ(result_of(later), std::nullopt);
   resume_disk();
   EXPECT_EQ(result_of(later), ErrorCode::kNone);
@@ -127,8 +131,7 @@ TEST_F(DeposedLeader, AnIdempotentProducersErrorDoesNotWaitForAPartitionThatStay
 TEST_F(DeposedLeader, TheErrorOfAShrunkIsrDoesNotWaitForAnotherPartition) {
   const std::uint64_t both = send_idempotent({0, 1});
   set_status({.has_enough_replicas = false, .replicates_synchronously = true, .requires_fsync = true});
-  pass_the_longest_delay();
-  EXPECT_EQ(results_of(both), (Errors{ErrorCode::kNotEnoughReplicasAfterAppend, ErrorCode::kRequestTimedOut}));
+  EXPECT_EQ(await_results(both), (Errors{ErrorCode::kNotEnoughReplicasAfterAppend, ErrorCode::kRequestTimedOut}));
 }
 
 TEST_F(DeposedLeader, ARejectedRetryDoesNotWaitForAPartitionThatStays) {
@@ -136,16 +139,16 @@ TEST_F(DeposedLeader, ARejectedRetryDoesNotWaitForAPartitionThatStays) {
   const std::uint64_t earlier = send_idempotent({1});
   EXPECT_EQ(result_of(send_idempotent({0})), ErrorCode::kNotLeaderOrFollower);
   const std::uint64_t both = send_idempotent({1, 0});
-  pass_the_longest_delay();
-  EXPECT_EQ(result_of(earlier), ErrorCode::kRequestTimedOut);
-  EXPECT_EQ(results_of(both), (Errors{ErrorCode::kRequestTimedOut, ErrorCode::kNotLeaderOrFollower}));
+  EXPECT_EQ(await_results(earlier), Errors{ErrorCode::kRequestTimedOut});
+  EXPECT_EQ(await_results(both), (Errors{ErrorCode::kRequestTimedOut, ErrorCode::kNotLeaderOrFollower}));
 }
 
 TEST_F(DeposedLeader, AProducerThatWouldWriteDuplicatesGetsNoEarlyTimeout) {
   const std::uint64_t stays = send(kAcksAll, 1);
   const std::uint64_t moves = send(kAcksAll, 0);
   depose();
-  pass_the_longest_delay();
+  // This response shows that the time for an early timeout has passed.
+  EXPECT_EQ(await_results(send_idempotent({1, 0})).size(), 2U);
   EXPECT_EQ(result_of(moves), ErrorCode::kNotLeaderOrFollower);
   EXPECT_EQ(result_of(stays), std::nullopt);
   resume_disk();
