@@ -5,7 +5,8 @@ A fixture is written once, by the release that introduces its format, and never 
     PYTHONPATH=compat-tests python3 compat-tests/upgrade/stored_directories_test.py write NAME [KEY=VALUE ...]
 
 The keys are broker settings, which the test uses again. version_1 was written by commit 8796006, and version_3_compact with consumequeue.format=compact.
-A NAME that starts with version_4 gets two data directories.
+A NAME that starts with version_4 gets two data directories, and one that ends with short_queues gets 10,000 more partitions.
+Those that start with release_0_6 were written by commit 725995d8.
 """
 
 import hashlib
@@ -24,7 +25,7 @@ from harness.config_calls import BROKER, TOPIC, alter, describe
 from harness.faults import Faults
 from harness.group_calls import GroupClient, refusal
 from harness.records_on_the_wire import create_topic, delete_records, delete_topic, fetch, produce, record_batch, stored_batches
-from upgrade import version_3_state
+from upgrade import short_queues, version_3_state
 
 FIXTURES = pathlib.Path(__file__).resolve().parent / "fixtures"
 CONFIGS = [(TOPIC, "orders", "max.message.bytes"), (TOPIC, "orders", "retention.ms"), (TOPIC, "trimmed", "flush.mode"), (BROKER, "", "message.max.bytes")]
@@ -58,7 +59,8 @@ def committed(client, group):
 
 def contents(client):
     cluster_id, topics = metadata(client)
-    return {"cluster_id": cluster_id,
+    quiet = {"short_queues": short_queues.read(client)} if topics.pop(short_queues.TOPIC, 0) else {}
+    return {"cluster_id": cluster_id, **quiet,
             "partitions": {f"{topic}-{index}": partition_contents(client, topic, index) for topic in sorted(topics) for index in range(topics[topic])},
             "configs": {f"{name}/{key}": list(describe(client, kind, name, key)) for kind, name, key in CONFIGS},
             "offsets": {group: committed(client, group) for group in ("early", "late")}}
@@ -100,17 +102,22 @@ def write_fixture(name, *overrides):
     """The first run ends with a checkpoint and the second with a kill, so opening needs both the checkpoint and a replay."""
     settings = {"commitlog.file.bytes": 1 << 20, "offsets.topic.num.partitions": 2, **version_3_state.SETTINGS,
                 **dict(item.split("=", 1) for item in overrides)}
+    has_short_queues = name.endswith("short_queues")
     with tempfile.TemporaryDirectory() as root:
         directory = log_dirs(name, root)
         with Broker({**settings, "log.dirs": directory}) as broker, GroupClient(broker.port) as client:
             create_topic(broker.port, "orders", 4, [("max.message.bytes", "500000")])
             create_topic(broker.port, "trimmed", 1, [("flush.mode", "async")])
             producers = [write_round(client, broker.port, "early")]
+            if has_short_queues:
+                short_queues.write(client, is_first_round=True)
             assert broker.stop() == 0
-        if "storage.layout" not in settings:  # writes ConsumeQueue files; a broker keeps so few entries in its checkpoint
+        if "storage.layout" not in settings and not has_short_queues:  # writes ConsumeQueue files; a broker keeps so few entries in its checkpoint
             assert run("inspect", "rebuild", directory).returncode == 0
         with Broker({**settings, "log.dirs": directory}) as broker, GroupClient(broker.port) as client:
             producers.append(write_round(client, broker.port, "late"))
+            if has_short_queues:
+                short_queues.write(client, is_first_round=False)
             delete_records(client, "trimmed", 7)
             create_topic(broker.port, "deleted-early", 1)  # the same name, but none of the old records
             assert alter(client, TOPIC, "orders", "retention.ms", "-1") == alter(client, BROKER, "", "message.max.bytes", "600000") == 0
@@ -144,6 +151,8 @@ class StoredDirectories(unittest.TestCase):
                 self.assertEqual(version_3_state.read(broker.port), expected["version_3"])
                 if is_last:
                     version_3_state.expect_clients_to_continue(self, broker.port)
+            if is_last and "short_queues" in expected["contents"]:
+                short_queues.expect_appends_to_continue(client)
             if clean_stop:
                 self.assertEqual(broker.stop(), 0)
 
