@@ -1,8 +1,8 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(braid VERSION 0.7.0 LANGUAGES CXX)
 
 # One target per layer box: base <- wire <- records <- {messages, storage} <- broker <- tools. The include lines are checked by tools/dev/tidy.
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
@@ -18,8 +18,11 @@ option(BRAID_FUZZ "Build the libFuzzer targets, with coverage feedback from all 
 set(BRAID_SANITIZE "" CACHE STRING "Sanitizers for everything, as for -fsanitize=")
 
 enable_testing()
+include(cmake/standard_library.cmake)
 
 find_package(PkgConfig REQUIRED)
+set(Python3_FIND_UNVERSIONED_NAMES FIRST)  # the one that .python-version selects
+find_package(Python3 3.14 REQUIRED COMPONENTS Interpreter)
 find_package(Boost 1.81 CONFIG REQUIRED)
 
 # The flags that all targets share.
@@ -50,8 +53,6 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(braid_flags INTERFACE -Wno-maybe-uninitialized -Wno-dangling-pointer -Wno-mismatched-new-delete)
   # In a unity build g++ takes every source file for a header, and warns about its anonymous namespaces.
   target_compile_options(braid_flags INTERFACE -Wno-subobject-linkage)
-else()
-  target_compile_options(braid_flags INTERFACE -Wno-deprecated-declarations)  # clang reports them inside libstdc++ 12
 endif()
 
 include(cmake/build_speed.cmake)
@@ -66,7 +67,6 @@ add_subdirectory(tools)
 set(braid_pch braid_pch_standard)
 add_subdirectory(packaging)
 if(BRAID_TESTS)
-  find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
   add_subdirectory(compat-tests)
   add_subdirectory(tools/dev)
   # Every test is registered by now. See braid_list_test.

@@ -1,4 +1,6 @@
 FROM debian:bookworm-slim AS build
+# With it, ./dev fetches the compiler, CMake and Python, of which Debian has older versions.
+COPY --from=mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
 WORKDIR /src
 COPY . .
 ARG BRAID_REVISION

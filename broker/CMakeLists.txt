@@ -10,7 +10,6 @@ find_file(gssapi_HEADER gssapi/gssapi_ext.h REQUIRED)  # MIT Kerberos, which is 
 find_library(pugixml_LIBRARY pugixml REQUIRED)
 pkg_check_modules(libsystemd REQUIRED IMPORTED_TARGET libsystemd)
 find_path(protozero_INCLUDE_DIR protozero/pbf_reader.hpp REQUIRED)
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 set(generated ${PROJECT_BINARY_DIR}/generated/broker)
 file(MAKE_DIRECTORY ${generated}/config ${generated}/runtime)

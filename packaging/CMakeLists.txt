@@ -1,5 +1,9 @@
 # What `cmake --install` installs, and the .deb and tarball that `./dev package` builds from it.
 install(TARGETS braid RUNTIME DESTINATION bin)
+if(braid_gcc_runtime_folder)
+  install(DIRECTORY ${braid_gcc_runtime_folder} DESTINATION lib)
+  install(FILES /usr/share/doc/libstdc++6/copyright DESTINATION share/doc/braid RENAME copyright.gcc OPTIONAL)  # all versions have these terms
+endif()
 install(FILES braid.1 DESTINATION share/man/man1)
 install(FILES completion/braid.bash DESTINATION share/bash-completion/completions RENAME braid)
 install(FILES completion/braid.zsh DESTINATION share/zsh/vendor-completions RENAME _braid)
@@ -21,16 +25,9 @@ file(CREATE_LINK ${PROJECT_SOURCE_DIR}/compat-tests/braid_compat ${PROJECT_BINAR
 # Only the .deb writes to /etc: dpkg preserves an operator's edits, and `cmake --install` would overwrite them.
 install(FILES server.properties DESTINATION /etc/braid COMPONENT debian EXCLUDE_FROM_ALL)
 
-# complete_package.py adds this to the tarball. libstdc++ and libgcc_s load it, so it must need neither.
-add_library(braid_glibc_fallbacks SHARED glibc_fallbacks.cc)
-target_compile_options(braid_glibc_fallbacks PRIVATE -fno-exceptions)
-target_link_options(braid_glibc_fallbacks PRIVATE -Wl,--as-needed)
-add_dependencies(braid braid_glibc_fallbacks)
-
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(CPACK_GENERATOR DEB TGZ)
 set(CPACK_BRAID_PYTHON ${Python3_EXECUTABLE})
-set(CPACK_BRAID_GLIBC_FALLBACKS ${CMAKE_CURRENT_BINARY_DIR}/libbraid_glibc_fallbacks.so)
+set(CPACK_BRAID_GCC_VERSION ${braid_gcc_version})
 set(CPACK_PRE_BUILD_SCRIPTS ${CMAKE_CURRENT_SOURCE_DIR}/complete_package.cmake)
 set(CPACK_PROJECT_CONFIG_FILE ${CMAKE_CURRENT_SOURCE_DIR}/per_generator.cmake)
 set(CPACK_PACKAGE_CONTACT "Braid maintainers")

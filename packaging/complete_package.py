@@ -1,10 +1,9 @@
 """Completes the files that CPack has staged, before it packs them.
 
-usage: complete_package.py DEB|TGZ STAGING_DIRECTORY GLIBC_FALLBACKS
+usage: complete_package.py DEB|TGZ STAGING_DIRECTORY GCC_VERSION
 
 In both packages, the instructions for a checkout are replaced, and links from the manual to the source tree become plain text. Both get
-the manual as a website too. The tarball also gets every shared library that the program loads, except glibc, with their licences,
-and the library GLIBC_FALLBACKS, which lets them run on glibc 2.34.
+the manual as a website too. The tarball also gets every shared library that the program loads, except glibc, with their licences.
 """
 
 import os
@@ -29,7 +28,6 @@ This starts a throwaway broker on 127.0.0.1:9092, which does not wait for fsyncs
 directory to your `PATH`. Continue in a second terminal."""
 COMMON_LICENSES = pathlib.Path("/usr/share/common-licenses")
 GLIBC_OLDEST = (2, 34)  # of RHEL 9 and Amazon Linux 2023
-FALLBACK_SYMBOLS = {"arc4random", "_dl_find_object"}  # what glibc_fallbacks.cc defines
 
 
 def output(*command: str | pathlib.Path) -> str:
@@ -83,20 +81,9 @@ def files_to_bundle(program: pathlib.Path) -> dict[str, pathlib.Path]:
     return {**files, **loaded_libraries(legacy), "ossl-modules/legacy.so": legacy, **loaded_libraries(gssapi), gssapi.name: gssapi}
 
 
-def use_glibc_fallbacks(library: pathlib.Path, fallbacks: pathlib.Path) -> bool:
-    """Makes a library load on GLIBC_OLDEST, if the fallbacks are all that it lacks there. Returns whether it was changed."""
-    newer = {name: version for name, version in glibc_versions.imported_symbols(library).items() if version > GLIBC_OLDEST}
-    if not newer or not newer.keys() <= FALLBACK_SYMBOLS:
-        return False
-    glibc_versions.remove_versions(library, newer)
-    output("patchelf", "--add-needed", fallbacks.name, library)
-    return True
-
-
-def write_licenses(folder: pathlib.Path, package_by_file: dict[str, str], fallbacks: str, changed: list[str]) -> None:
+def write_licenses(folder: pathlib.Path, package_by_file: dict[str, str], gcc_runtime: list[str], gcc_version: str) -> None:
     (folder / "common-licenses").mkdir(parents=True)
-    rows = [f"| {fallbacks} | part of Braid | [LICENSE](../LICENSE) |\n"]
-    changes = "".join(f"`{name}` was changed to load `{fallbacks}` instead of requiring a later glibc. Its code is the same.\n" for name in changed)
+    rows = [f"| {file} | GCC {gcc_version}, not from Debian | [copyright.gcc](../copyright.gcc) |\n" for file in gcc_runtime]
     for file, package in sorted(package_by_file.items()):
         name = package.partition(":")[0]
         copyright_file = pathlib.Path(shutil.copyfile(f"/usr/share/doc/{name}/copyright", folder / f"{name}.copyright"))
@@ -108,35 +95,34 @@ def write_licenses(folder: pathlib.Path, package_by_file: dict[str, str], fallba
     (folder / "README.md").write_text(
         f"# Bundled libraries\n\nThe files in `{LIBRARIES}` are copies from these packages; `apt-get source NAME=VERSION` downloads their\n"
         "source code. The texts that the licences cite from `/usr/share/common-licenses` are in [common-licenses](common-licenses).\n"
-        f"{changes}\n| file | source package | licence |\n| --- | --- | --- |\n" + "".join(rows), encoding="utf-8")
+        "\n| file | source package | licence |\n| --- | --- | --- |\n" + "".join(rows), encoding="utf-8")
 
 
-def bundle_libraries(prefix: pathlib.Path, fallbacks: pathlib.Path) -> None:
+def bundle_libraries(prefix: pathlib.Path, gcc_version: str) -> None:
     program = prefix / "bin/braid"
-    files = files_to_bundle(program)
+    gcc_runtime = sorted(path.name for path in (prefix / LIBRARIES).glob("*"))  # CMake has installed it, unless it is the system's
+    files = {name: path for name, path in files_to_bundle(program).items() if name not in gcc_runtime}
     packages = owners(list(files.values()))
     bundled = {name: packages[path] for name, path in files.items() if packages[path].partition(":")[0] != "libc6"}
     for name in bundled:
         copy = prefix / LIBRARIES / name
         copy.parent.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(files[name], copy)
-    shutil.copyfile(fallbacks, prefix / LIBRARIES / fallbacks.name)
-    changed = [name for name in sorted(bundled) if use_glibc_fallbacks(prefix / LIBRARIES / name, fallbacks)]
     # Unlike RUNPATH, RPATH also applies to the dependencies of the libraries, so these need no path of their own.
     output("patchelf", "--force-rpath", "--set-rpath", f"$ORIGIN/../{LIBRARIES}", program)
-    write_licenses(prefix / MANUAL / "third-party", bundled, fallbacks.name, changed)
-    needed = max(version for file in (program, *(prefix / LIBRARIES / name for name in bundled)) for version in glibc_versions.imported_symbols(file).values())
+    write_licenses(prefix / MANUAL / "third-party", bundled, gcc_runtime, gcc_version)
+    needed = max(version for file in (program, *(prefix / LIBRARIES).rglob("*.so*")) for version in glibc_versions.imported_symbols(file).values())
     print(f"The tarball needs glibc {'.'.join(map(str, needed))} or later.")
 
 
-def main(generator: str, staging: str, fallbacks: str) -> None:
+def main(generator: str, staging: str, gcc_version: str) -> None:
     manual, = pathlib.Path(staging).glob(f"**/{MANUAL}")
     for page in manual.rglob("*.md"):
         replace_checkout_instructions(page)
         unlink_source_files(manual, page)
     output(sys.executable, "-B", BUILD_SITE, "--root", manual, "--out", manual / "html")
     if generator == "TGZ":
-        bundle_libraries(manual.parents[2], pathlib.Path(fallbacks))
+        bundle_libraries(manual.parents[2], gcc_version)
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 # etcd 3.6 for the Compose file and the Helm chart. It also has 3.5, through which etcd/run upgrades the volumes of 3.4.
-FROM golang:1.26-bookworm AS build
+FROM golang:1.27-bookworm AS build
 COPY etcd/build /usr/local/bin/build-etcd
 RUN build-etcd 3.5.37 /etcd/3.5 etcd
 RUN build-etcd 3.6.18 /etcd/3.6 etcd etcdctl etcdutl bbolt

@@ -17,11 +17,11 @@ def readelf(option: str, file: pathlib.Path) -> str:
 
 
 def imported_symbols(file: pathlib.Path, family: str = "GLIBC") -> dict[str, Version]:
-    """The symbols that the file takes from glibc, or with "GLIBCXX" from libstdc++, each with the version that introduced it."""
+    """The symbols that the file takes from glibc, or with "GLIBCXX" or "CXXABI" from libstdc++, each with the version that introduced it."""
     return {name: tuple(map(int, version.split("."))) for name, version in re.findall(rf" UND (\w+)@{family}_([\d.]+)", readelf("--dyn-syms", file))}
 
 
-def remove_versions(file: pathlib.Path, symbols: dict[str, Version], family: str = "GLIBC") -> None:
+def remove_versions(file: pathlib.Path, symbols: dict[str, Version], family: str) -> None:
     """Makes the file accept any version of these symbols, which must be all that it imports of their versions."""
     for name in symbols:
         subprocess.run(["patchelf", "--clear-symbol-version", name, file], check=True)

@@ -13,6 +13,7 @@ import base64
 import csv
 import dataclasses
 import hashlib
+import itertools
 import json
 import os
 import pathlib
@@ -31,7 +32,7 @@ MANIFEST = json.loads((SOURCES / "node/package.json").read_text(encoding="utf-8"
 # The program, what it loads and runs, and the licences.
 WRAPPED = ("bin", LIBRARIES, "share/braid/braid_compat", f"{MANUAL}/LICENSE", f"{MANUAL}/copyright*", f"{MANUAL}/third-party")
 MACHINES = ("x86_64", "aarch64")
-GLIBCXX_OF_OLDEST = (3, 4, 29)  # the last version of libstdc++'s symbols that manylinux_2_34 allows
+LIBSTDCXX_OF_OLDEST = {"GLIBCXX": (3, 4, 29), "CXXABI": (1, 3, 13)}  # the last versions of libstdc++'s symbols that manylinux_2_34 allows
 LOADED_AT_RUN_TIME = {"libgssapi_krb5.so.2": "$ORIGIN", "ossl-modules/legacy.so": "$ORIGIN/.."}  # with the way to the other libraries
 COMPRESSION_LEVEL = 6
 ENTRY_POINTS = "[console_scripts]\nbraid = braid_kafka.__main__:main\n\n[pytest11]\nbraid_kafka = braid_kafka.pytest_plugin\n"
@@ -44,7 +45,7 @@ class Tarball:
     machine: str
 
     @staticmethod
-    def named(name: str) -> "Tarball":
+    def named(name: str) -> Tarball:
         path = pathlib.Path(name)
         found = re.fullmatch(rf"braid-([\d.]+)-linux-({'|'.join(MACHINES)})\.tar\.gz", path.name)
         if not found or not path.is_file():
@@ -77,9 +78,9 @@ def conform_to_manylinux(prefix: pathlib.Path) -> glibc_versions.Version:
     changed = set(LOADED_AT_RUN_TIME)
     for name, path in LOADED_AT_RUN_TIME.items():
         output("patchelf", "--force-rpath", "--set-rpath", path, libraries / name)
-    for file in files:
-        newer = {name: version for name, version in glibc_versions.imported_symbols(file, "GLIBCXX").items() if version > GLIBCXX_OF_OLDEST}
-        glibc_versions.remove_versions(file, newer, "GLIBCXX")
+    for file, (family, allowed) in itertools.product(files, LIBSTDCXX_OF_OLDEST.items()):
+        newer = {name: version for name, version in glibc_versions.imported_symbols(file, family).items() if version > allowed}
+        glibc_versions.remove_versions(file, newer, family)
         if newer and file.parent == libraries:
             changed.add(file.name)
     with (prefix / MANUAL / "third-party/README.md").open("a", encoding="utf-8") as notes:
@@ -89,7 +90,7 @@ def conform_to_manylinux(prefix: pathlib.Path) -> glibc_versions.Version:
 
 def write_wheel_metadata(folder: pathlib.Path, version: str, tag: str) -> None:
     fields = {"Metadata-Version": "2.1", "Name": MANIFEST["name"], "Version": version, "Summary": MANIFEST["description"], "License": MANIFEST["license"],
-              "Classifier": "Framework :: Pytest", "Requires-Python": ">=3.9", "Description-Content-Type": "text/markdown"}
+              "Classifier": "Framework :: Pytest", "Requires-Python": ">=3.14", "Description-Content-Type": "text/markdown"}
     folder.mkdir()
     header = "".join(f"{name}: {value}\n" for name, value in fields.items())
     (folder / "METADATA").write_bytes(f"{header}\n".encode() + (SOURCES / "README.md").read_bytes())

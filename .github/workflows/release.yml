@@ -60,19 +60,22 @@ jobs:
       - name: Install git, from which the program gets its commit
         run: |
           apt-get update
-          apt-get install -y --no-install-recommends git ca-certificates
+          apt-get install -y --no-install-recommends git ca-certificates curl bzip2
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v6
         with:
           fetch-depth: 0  # the program names the last commit that changed its sources
           persist-credentials: false
+      - name: Install micromamba, with which ./dev fetches its toolchain
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - run: ./dev package
       - name: Check the wheel's platform tag, and start its broker
         run: |
-          apt-get install -y --no-install-recommends python3-venv
-          python3 -m venv build/check
+          ~/.cache/braid/toolchain/bin/python3 -m venv build/check
           build/check/bin/pip install auditwheel==6.8.2 build/packages/*.whl
-          tag=$(build/check/bin/auditwheel show --json build/packages/*.whl | python3 -c 'import json, sys; print(json.load(sys.stdin)["overall_tag"])')
+          tag=$(build/check/bin/auditwheel show --json build/packages/*.whl | build/check/bin/python -c 'import json, sys; print(json.load(sys.stdin)["overall_tag"])')
           ls build/packages/*-"$tag".whl
           build/check/bin/python -c 'import braid_kafka; print(braid_kafka.Broker("orders").start())'
       - uses: actions/upload-artifact@v6
@@ -97,6 +100,9 @@ jobs:
           pattern: packages-ubuntu-*
           merge-multiple: true
           path: build/native
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
       - name: Pack the wheel for platforms without a broker
         run: |
           mkdir build/portable
@@ -243,7 +249,7 @@ jobs:
           name: packages-portable
       - uses: actions/setup-node@v6
         with:
-          node-version: 24  # trusted publishing needs npm 11.5.1
+          node-version: 26
       - name: Publish the npm package
         env:
           NPM_PUBLISH: ${{ vars.NPM_PUBLISH }}

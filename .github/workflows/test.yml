@@ -26,20 +26,31 @@ jobs:
       - name: Install git, without which the checkout has no history
         run: |
           apt-get update
-          apt-get install -y --no-install-recommends git ca-certificates
+          apt-get install -y --no-install-recommends git ca-certificates curl bzip2
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v6
         with:
           fetch-depth: 0  # clang-tidy checks the files that changed since its last pass
           persist-credentials: false
-      # Debian's Go and Node.js are too old for the clients and linters, whose tests would be skipped.
+      - name: Install micromamba, with which ./dev fetches its toolchain
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      # Without Java, Maven, Go and Node.js, the tests of their clients and linters would be skipped.
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 25
+      - uses: stCarolas/setup-maven@v5
+        with:
+          maven-version: 3.10.3
       - uses: actions/setup-go@v6
         with:
           go-version-file: compat-tests/clients/go/go.mod
           cache: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 26
       - run: ./dev test
       - if: failure()
         uses: actions/upload-artifact@v6

@@ -9,8 +9,8 @@
 
 namespace braid::broker {
 
-/// A move-only function without arguments or result. Unlike std::function, it accepts move-only captures, and it
-/// stores a few pointers' worth of them without allocating.
+/// A move-only function without arguments or result. It stores captures of up to five pointers without
+/// allocating, where std::move_only_function stores three.
 class Job {
  public:
   template <class Function>

@@ -25,7 +25,7 @@ class Published {
   }
 
  private:
-  // In libstdc++ 12, an atomic shared_ptr ends a load with a relaxed unlock, so the load races with the next store.
+  // In libstdc++ 16, an atomic shared_ptr ends a load with a relaxed unlock, so the load races with the next store.
   mutable std::mutex mutex_;
   std::shared_ptr<const T> current_;
 };

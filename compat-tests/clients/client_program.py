@@ -31,7 +31,7 @@ def _debian_confluent():
 
 
 def _of_pypi(driver):
-    return lambda: [fetched.python(), "-B", DRIVERS / driver]
+    return lambda: [sys.executable, "-B", DRIVERS / driver]
 
 
 CLIENTS = {"kcat": _kcat, "confluent_debian": _debian_confluent, "confluent_pypi": _of_pypi("confluent.py"),

@@ -37,7 +37,7 @@ def run_example(language, file_name, command):
 
 class Examples(unittest.TestCase):
     def test_each_record_is_delayed_and_then_retried(self):
-        programs = {"python": ("reminder.py", [fetched.python()]),
+        programs = {"python": ("reminder.py", [sys.executable]),
                     "java": ("Reminder.java", ["java", *kafka.QUICK_START, "-cp", fetched.java()[-2].partition(os.pathsep)[2]])}
         with concurrent.futures.ThreadPoolExecutor(len(programs)) as pool:
             for language, run in {name: pool.submit(run_example, name, *program) for name, program in programs.items()}.items():
@@ -49,7 +49,7 @@ class Examples(unittest.TestCase):
 
 if __name__ == "__main__":
     try:
-        fetched.python(), fetched.java()
+        fetched.java()
     except fetched.NotRun as why:
         print(f"not run: {why}")
         sys.exit(77)

@@ -22,9 +22,9 @@ SETTINGS = {"group.initial.rebalance.delay.ms": "0"}
 BLOCK = re.compile(r"(?:^`(?P<file>[\w.]+)`:\n\n)?^```(?P<language>\w+)\n(?P<text>.*?)^```$", re.DOTALL | re.MULTILINE)
 
 # What installing needs: tools, or for Debian's packages, which no test installs, that they are there.
-NEEDS = {"kcat": CLIENTS["kcat"], "Python": CLIENTS["confluent_debian"],
-         "Java": lambda: (fetched.needs("javac", "openjdk-17-jdk-headless"), fetched.needs("mvn", "maven")),
-         "Node.js": lambda: fetched.needs("npm", "npm"), "Go": lambda: fetched.needs("go", "golang")}
+NEEDS = {"kcat": CLIENTS["kcat"], "Python": lambda: fetched.needs("python3"),
+         "Java": lambda: (fetched.needs("javac"), fetched.needs("mvn")),
+         "Node.js": lambda: fetched.needs("npm"), "Go": lambda: fetched.needs("go")}
 
 
 class Part:

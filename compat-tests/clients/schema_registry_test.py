@@ -31,7 +31,7 @@ def recent_java() -> pathlib.Path:
 
 
 def installed() -> pathlib.Path:
-    fetched.needs("mvn", "maven")
+    fetched.needs("mvn")
     script = fetched.WORK / "schema_registry.sh"
     script.parent.mkdir(parents=True, exist_ok=True)
     script.write_text(INSTALL)

@@ -1,5 +1,4 @@
 # Our codec against Kafka's classes. The corpus needs Python only; the whole comparison needs Java and Maven, else it is skipped.
-find_package(Python3 3.10 REQUIRED COMPONENTS Interpreter)
 braid_script_test(codec_conformance.the_comparison_finds_what_is_planted
   COMMAND ${Python3_EXECUTABLE} -B -m unittest discover -s ${CMAKE_CURRENT_SOURCE_DIR} -p *_test.py)
 braid_script_test(codec_conformance.recode_says_when_its_streams_fail

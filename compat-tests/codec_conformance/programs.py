@@ -68,7 +68,7 @@ class Kafka:
         self.work = work
         for tool in ("java", "javac"):
             if shutil.which(tool) is None:
-                raise NotRun(f"{tool} is missing: apt-get install openjdk-17-jdk-headless")
+                raise NotRun(f"{tool} is missing: install Java 25")
         self.jars = self._jars()
         self.classes = self._compile()
 
@@ -104,7 +104,7 @@ class Kafka:
         classes = self.work / "classes"
         shutil.rmtree(classes, ignore_errors=True)
         sources = sorted((HERE / "java" / "conformance").glob("*.java"))
-        command = ["javac", "--release", "17", "-Xlint:all", "-Werror", "-d", str(classes), "-cp", self.jars, *map(str, sources)]
+        command = ["javac", "--release", "25", "-Xlint:all", "-Werror", "-d", str(classes), "-cp", self.jars, *map(str, sources)]
         run(command, os.devnull, self.work / "javac.out")
         return classes
 

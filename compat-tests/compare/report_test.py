@@ -1,6 +1,5 @@
 """report.html of a real run, in headless Chromium."""
 
-import importlib.util
 import re
 import shutil
 import sys
@@ -103,7 +102,7 @@ class Report(CompareTest):
 
 
 if __name__ == "__main__":
-    if importlib.util.find_spec("selenium") is None or shutil.which("chromedriver") is None:
-        print("not run: apt-get install python3-selenium chromium-driver")
+    if shutil.which("chromedriver") is None:
+        print("not run: apt-get install chromium-driver")
         sys.exit(77)
     unittest.main()

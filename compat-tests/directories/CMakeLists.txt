@@ -2,7 +2,7 @@
 foreach(name placement bad_disk)
   braid_python_test(directories.${name} ${name}_test.py)
 endforeach()
-braid_python_test(directories.transactions transactions_test.py SYSTEM_PYTHON)
+braid_python_test(directories.transactions transactions_test.py)
 braid_python_test(directories.restore restore_test.py ARGS OnCommitLog)
 braid_python_test(directories.restore_partition_layout restore_test.py ARGS OnPartitionLayout FULL)
 braid_python_test(directories.cordon cordon_test.py)

@@ -1,4 +1,4 @@
-"""Transactions across moves, and across directories that are lost or restored. It needs Debian's Python for confluent_kafka."""
+"""Transactions across moves, and across directories that are lost or restored."""
 
 import concurrent.futures
 import contextlib

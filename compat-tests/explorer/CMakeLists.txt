@@ -1,4 +1,4 @@
-# The explorer's API, and its pages in headless Chromium. Debian's Selenium package belongs to the system Python.
+# The explorer's API, and its pages in headless Chromium.
 foreach(kind api browser cluster)
-  braid_python_test(explorer.${kind} ${kind}_test.py SYSTEM_PYTHON)
+  braid_python_test(explorer.${kind} ${kind}_test.py)
 endforeach()

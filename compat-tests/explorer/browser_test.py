@@ -10,7 +10,12 @@ import tempfile
 import time
 import unittest
 
+from selenium.common.exceptions import StaleElementReferenceException
+from selenium.webdriver.common.by import By
+from selenium.webdriver.support.wait import WebDriverWait
+
 from explored_broker import NOW, ExploredBroker, batch
+from harness import chromium
 from harness.broker import PATIENCE_SECONDS
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
@@ -23,16 +28,6 @@ from harness.wire import Client
 from shop import SHOP, fill_hybrid_shop, fill_shop
 
 NOT_RUN = 77
-try:
-    from selenium.common.exceptions import StaleElementReferenceException
-    from selenium.webdriver.common.by import By
-    from selenium.webdriver.support.wait import WebDriverWait
-
-    from harness import chromium
-except ImportError:
-    print("not run: python3-selenium is missing")
-    sys.exit(NOT_RUN)
-
 MARKUP = '<b id="parsed">"bold" & more?#</b>'
 
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Replaces the README's picture of the explorer, which shows the version of the broker that BRAID_PROGRAM names.
 
 usage: BRAID_PROGRAM=build/release/braid compat-tests/explorer/screenshot.py

@@ -6,6 +6,7 @@ import re
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 import unittest
 
@@ -16,6 +17,9 @@ from harness.server_process import clean_environment
 from harness.wire import Client
 
 DEV = {"log.dirs": None}
+# Scripts in place of the programs whose versions ./dev checks. That of CMake records its other calls.
+RECENT_TOOLCHAIN = dict.fromkeys(("g++", "javac", "mvn", "go", "node", "cargo"), "echo 99.0") | {
+    "cmake": 'if [ "$1" = --version ]; then echo 99.0; else echo "$@" >>calls; fi'}
 
 
 class Development(unittest.TestCase):
@@ -89,14 +93,15 @@ class Development(unittest.TestCase):
 
     def test_dev_test_installs_only_missing_packages_and_passes_its_arguments_on(self):
         tools = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        states = "install ok installed cmake\ndeinstall ok config-files mold\ninstall ok installed git-man\ninstall ok installed curl"
-        for name, body in {"dpkg-query": f"echo '{states}'", "apt-cache": "", "id": "echo 0", "apt-get": 'echo "$@"', "python3": 'echo "$@"'}.items():
+        states = "install ok installed kcat\ndeinstall ok config-files mold\ninstall ok installed git-man\ninstall ok installed curl"
+        for name, body in {"dpkg-query": f"echo '{states}'", "apt-cache": "", "id": "echo 0", "apt-get": 'echo "$@"', **RECENT_TOOLCHAIN,
+                           "python3": 'case $* in --version) echo Python 3.14.0 ;; *.py*) echo "$@" ;; esac'}.items():
             (tools / name).write_text(f"#!/bin/sh\n{body}\n")
             (tools / name).chmod(0o755)
         ended = subprocess.run([pathlib.Path(__file__).resolve().parents[2] / "dev", "test", "--quick", "a|b"], capture_output=True, text=True, check=True,
                                env={"PATH": f"{tools}:/usr/bin:/bin"})
         self.assertEqual(ended.stdout, "-B tools/dev/runs/test.py --quick a|b\n")
-        self.assertEqual({"cmake", "mold", "git", "curl"} & set(ended.stderr.splitlines()[-1].split()), {"mold", "git"})
+        self.assertEqual({"kcat", "mold", "git", "curl"} & set(ended.stderr.splitlines()[-1].split()), {"mold", "git"})
 
     def cmake_calls_of_dev(self, command):
         """Runs a copy of ./dev without its scripts, and with programs that do nothing."""
@@ -104,9 +109,10 @@ class Development(unittest.TestCase):
         shutil.copy(pathlib.Path(__file__).resolve().parents[2] / "dev", folder)
         (folder / "compat-tests/harness").mkdir(parents=True)
         shutil.copy(compile_jobs.__file__, folder / "compat-tests/harness")
+        (folder / "compat-tests/harness/python_environment.py").touch()
         (folder / "calls").touch()
         idle = dict.fromkeys(("dpkg-query", "apt-cache", "apt-get", "pkg-config"), "")
-        for name, body in (idle | {"id": "echo 0", "cmake": '[ "$1" = --version ] || echo "$@" >>calls'}).items():
+        for name, body in (idle | RECENT_TOOLCHAIN | {"id": "echo 0", "python3": f'exec {sys.executable} "$@"'}).items():
             (folder / name).write_text(f"#!/bin/sh\n{body}\n")
             (folder / name).chmod(0o755)
         ended = subprocess.run([folder / "dev", *command.split()], capture_output=True, text=True, check=False, env={"PATH": f"{folder}:/usr/bin:/bin"})

@@ -1,20 +1,15 @@
 # The Python package that the tests share, and the function that registers a test of it.
-find_program(BRAID_SYSTEM_PYTHON python3 HINTS /usr/bin REQUIRED)
+set(BRAID_TEST_PYTHON ${PROJECT_SOURCE_DIR}/build/python/bin/python3 CACHE FILEPATH "Has compat-tests/requirements.txt; `./dev deps` creates it")
 add_library(faulty_machine MODULE faulty_machine.cc)
 target_link_libraries(faulty_machine PRIVATE ${CMAKE_DL_LIBS})
 
-# braid_python_test(name script [DISCOVER] [SYSTEM_PYTHON] [FULL] [TIMEOUT seconds] [ENV NAME=value ...] [ARGS argument ...] [NEEDS target ...])
+# braid_python_test(name script [DISCOVER] [FULL] [TIMEOUT seconds] [ENV NAME=value ...] [ARGS argument ...] [NEEDS target ...])
 #   script         relative to the calling folder
 #   DISCOVER       script is a pattern of files for `unittest discover`
-#   SYSTEM_PYTHON  the test imports one of Debian's python3-* packages
 #   FULL           only ./dev full runs it
 #   NEEDS          the targets that it uses besides braid, faulty_machine and those that ENV names
 function(braid_python_test name script)
-  cmake_parse_arguments(ARG "DISCOVER;SYSTEM_PYTHON;FULL" "TIMEOUT" "ENV;ARGS;NEEDS" ${ARGN})
-  set(python ${Python3_EXECUTABLE})
-  if(ARG_SYSTEM_PYTHON)
-    set(python ${BRAID_SYSTEM_PYTHON})
-  endif()
+  cmake_parse_arguments(ARG "DISCOVER;FULL" "TIMEOUT" "ENV;ARGS;NEEDS" ${ARGN})
   set(run ${CMAKE_CURRENT_SOURCE_DIR}/${script})
   if(ARG_DISCOVER)
     set(run -m unittest discover -s ${CMAKE_CURRENT_SOURCE_DIR} -p ${script})
@@ -28,7 +23,8 @@ function(braid_python_test name script)
   braid_script_test(${name} TIMEOUT ${ARG_TIMEOUT} NEEDS ${ARG_NEEDS}
     COMMAND ${CMAKE_COMMAND} -E env PYTHONPATH=${PROJECT_SOURCE_DIR}/compat-tests:${PROJECT_SOURCE_DIR}/tools/dev
       BRAID_PROGRAM=$<TARGET_FILE:braid> BRAID_SANITIZED=${BRAID_SANITIZE}
-      BRAID_FAULTY_MACHINE=$<TARGET_FILE:faulty_machine> BRAID_CLIENTS_WORK=${PROJECT_BINARY_DIR}/clients ${ARG_ENV} ${python} -B ${run} ${ARG_ARGS})
+      BRAID_FAULTY_MACHINE=$<TARGET_FILE:faulty_machine> BRAID_CLIENTS_WORK=${PROJECT_BINARY_DIR}/clients ${ARG_ENV}
+      ${BRAID_TEST_PYTHON} -B ${run} ${ARG_ARGS})
   if(ARG_FULL)
     set_tests_properties(${name} PROPERTIES LABELS full)
   endif()

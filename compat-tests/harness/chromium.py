@@ -1,4 +1,4 @@
-"""Starts headless Chromium, which can reach no host but 127.0.0.1. Debian's Selenium package belongs to the system Python."""
+"""Starts headless Chromium, which can reach no host but 127.0.0.1."""
 
 import os
 import shutil

@@ -30,7 +30,7 @@ class EtcdTls:
 
 
 class EtcdMember(ServerProcess):
-    def __init__(self, directory: pathlib.Path, cluster: "Etcd", **popen_options: Any) -> None:
+    def __init__(self, directory: pathlib.Path, cluster: Etcd, **popen_options: Any) -> None:
         super().__init__(directory, **popen_options)
         self.cluster, self.machine = cluster, cluster.network.add(directory.name, ETCD)
         self.host, self.port = self.machine.address, self.machine.port(2379)

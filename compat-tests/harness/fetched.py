@@ -6,7 +6,6 @@ import os
 import pathlib
 import shutil
 import subprocess
-import sys
 
 from harness import compile_jobs
 
@@ -20,9 +19,10 @@ class NotRun(Exception):
     """The client is not to be had on this machine; the text says what is missing."""
 
 
-def needs(tool, package):
+def needs(tool, package=None):
+    """Without a package, the tool belongs to a language of which Debian's version is too old."""
     if shutil.which(tool) is None:
-        raise NotRun(f"{tool} is missing: apt-get install {package}")
+        raise NotRun(f"{tool} is missing: " + (f"apt-get install {package}" if package else "CONTRIBUTING.md lists the versions that the tests need"))
 
 
 @contextlib.contextmanager
@@ -69,22 +69,11 @@ def conda_prefix(package: str) -> pathlib.Path:
     return pathlib.Path(place, "prefix")
 
 
-def python():
-    """The interpreter of a virtual environment with the clients that PyPI has."""
-    with folder("python", HERE / "requirements.txt") as (place, stale):
-        program = place / "environment/bin/python"
-        if stale:
-            shutil.rmtree(place / "environment", ignore_errors=True)
-            run([sys.executable, "-m", "venv", place / "environment"])
-            run([program, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--only-binary", ":all:", "-r", HERE / "requirements.txt"])
-    return program
-
-
 def java(main_class="clients.Driver"):
     """The words before the arguments of the Java driver, or of another class beside it."""
     for tool in ("java", "javac"):
-        needs(tool, "openjdk-17-jdk-headless")
-    needs("mvn", "maven")
+        needs(tool)
+    needs("mvn")
     with folder("jars", HERE / "pom.xml") as (place, stale):
         jars = place / "classpath.txt"
         if stale:
@@ -94,14 +83,14 @@ def java(main_class="clients.Driver"):
         classes = place / "classes"
         if stale:
             shutil.rmtree(classes, ignore_errors=True)
-            build(["javac", "--release", "17", "-Xlint:all,-processing", "-Werror", "-d", classes, "-cp", jars.read_text(), *sources])
+            build(["javac", "--release", "25", "-Xlint:all,-processing", "-Werror", "-d", classes, "-cp", jars.read_text(), *sources])
     return ["java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx512m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
             "-cp", f"{classes}{os.pathsep}{jars.read_text()}", main_class]
 
 
 def go(client):
     """The program of one of the clients in Go."""
-    needs("go", "golang")
+    needs("go")
     source = HERE / "go"
     programs = [file for part in ("driver", client) for file in sorted((source / part).glob("*.go"))]
     with folder(f"go_{client}", source / "go.sum", *programs) as (place, stale):
@@ -123,8 +112,8 @@ def node_rdkafka():
 
 
 def _node(packages, driver, prepare=None):
-    needs("node", "nodejs")
-    needs("npm", "npm")
+    needs("node")
+    needs("npm")
     source = HERE / packages
     with folder(packages.replace("/", "_"), source / "package.json", source / "package-lock.json") as (place, stale):
         if stale:

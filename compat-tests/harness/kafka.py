@@ -12,8 +12,8 @@ QUICK_START = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]
 
 def jars(version=VERSION):
     """The class path of the broker and its tools. Raises fetched.NotRun where they are not to be had."""
-    fetched.needs("java", "openjdk-17-jdk-headless")
-    fetched.needs("mvn", "maven")
+    fetched.needs("java")
+    fetched.needs("mvn")
     with fetched.folder("kafka" if version == VERSION else f"kafka-{version}", HERE / "pom.xml") as (place, stale):
         if stale:
             fetched.run(["mvn", "-q", "-B", "-f", HERE / "pom.xml", "dependency:copy-dependencies", f"-DoutputDirectory={place / 'jars'}",

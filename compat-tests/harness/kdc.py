@@ -97,7 +97,7 @@ class Kdc(ServerProcess):
         self.clock_offset = clock_offset
         self.start()
 
-    def __enter__(self) -> "Kdc":
+    def __enter__(self) -> Kdc:
         os.environ.update(self.variables)
         self.tool("kdb5_util", "create", "-s", "-P", uuid.uuid4().hex)
         self.start()

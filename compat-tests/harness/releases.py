@@ -10,6 +10,7 @@ from harness.compile_jobs import compile_jobs
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "braid/releases"
+SYSTEM_COMPILER = "/usr/bin/g++"  # releases before 0.7.0 were written for it
 
 
 def released_program(commit: str) -> str:
@@ -29,6 +30,7 @@ def build_release(commit: str, program: pathlib.Path) -> None:
     assert archive.returncode == 0, f"the git history lacks {commit}; fetch it, or copy that release to {program}: {archive.stderr.decode()}"
     with tempfile.TemporaryDirectory(dir=program.parent) as source:
         subprocess.run(["tar", "-x", "-C", source], input=archive.stdout, check=True)
-        subprocess.run(["cmake", "--preset", "debug", "-DCMAKE_CXX_FLAGS_DEBUG=-O0", "-DBRAID_TESTS=OFF", "-DBRAID_WERROR=OFF"], cwd=source, check=True)
+        subprocess.run(["cmake", "--preset", "debug", "-DCMAKE_CXX_FLAGS_DEBUG=-O0", "-DBRAID_TESTS=OFF", "-DBRAID_WERROR=OFF"], cwd=source, check=True,
+                       env={**os.environ, "CXX": SYSTEM_COMPILER})
         subprocess.run(["cmake", "--build", "build/debug", "--target", "braid", "--parallel", str(compile_jobs())], cwd=source, check=True)
         pathlib.Path(source, "build/debug/braid").rename(program)

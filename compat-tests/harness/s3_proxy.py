@@ -59,7 +59,7 @@ def botocore_signature(method: str, target: str, headers: email.message.Message,
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
-    server: "S3Proxy"
+    server: S3Proxy
 
     def relay(self) -> None:
         size = int(self.headers.get("Content-Length", 0))

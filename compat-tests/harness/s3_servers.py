@@ -21,7 +21,7 @@ def versitygw_program() -> pathlib.Path:
     source = fetched.HERE / "go/versitygw"
     with fetched.folder("versitygw", source / "main.go", source / "go.sum") as (place, stale):
         if stale:
-            fetched.needs("go", "golang")
+            fetched.needs("go")
             local = {"GOTOOLCHAIN": "local"}
             version = subprocess.run(["go", "env", "GOVERSION"], capture_output=True, text=True, check=False, env={**os.environ, **local}).stdout.strip()
             if tuple(map(int, re.findall(r"\d+", version)[:2])) < VERSITYGW_GO:

@@ -10,18 +10,17 @@ import socket
 import subprocess
 import time
 from collections.abc import Callable, Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 HOST = "127.0.0.1"
 TIMEOUT_FACTOR = int(os.environ.get("BRAID_TIMEOUT_FACTOR") or 1)  # for an overloaded machine
 TIMEOUT_SECONDS = 90 * TIMEOUT_FACTOR  # for what must happen; never waited out when it does
 LOG_CHARACTERS_ON_FAILURE = 8000
 
-T = TypeVar("T")
 _port_holders: list[socket.socket] = []
 
 
-def wait_until(condition: Callable[[], T], what: str, seconds: float = TIMEOUT_SECONDS, poll_seconds: float = 0.03) -> T:
+def wait_until[T](condition: Callable[[], T], what: str, seconds: float = TIMEOUT_SECONDS, poll_seconds: float = 0.03) -> T:
     """Polls until `condition` returns something true, and returns that."""
     deadline = time.monotonic() + seconds
     while not (result := condition()):

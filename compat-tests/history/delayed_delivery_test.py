@@ -6,10 +6,10 @@ import contextlib
 import dataclasses
 import os
 import random
+import sys
 import time
 import unittest
 
-from harness import fetched
 from harness.broker import Broker, eventually
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
@@ -51,7 +51,7 @@ class Faults(unittest.TestCase):
 
         chance = random.Random(SEED)
         with contextlib.closing(ScheduleWorkload(ports, SEED)) as schedule, \
-                contextlib.closing(ShareWorkload(ports, SEED, backoff_ms=BACKOFF_MS, librdkafka_python=fetched.python())) as share:
+                contextlib.closing(ShareWorkload(ports, SEED, backoff_ms=BACKOFF_MS, librdkafka_python=sys.executable)) as share:
             for number in range(KILLS):
                 await_progress(number % PATIENT_EVERY == 0)
                 time.sleep(chance.random() / 5)

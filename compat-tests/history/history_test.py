@@ -7,23 +7,16 @@ history in there once more.
 import os
 import random
 import shutil
-import subprocess
-import sys
 import tempfile
 import unittest
 
 from guards import emptiness, summary
 from harness.broker import LOOPS
 from kills import KilledBroker
-from recorder import SYSTEM_PYTHON
 from rules import findings
 
 KILLS = 200 if os.environ.get("BRAID_FULL") else 20
 SEED = int(os.environ.get("BRAID_SEED") or random.SystemRandom().randrange(1 << 32))
-
-if subprocess.run([SYSTEM_PYTHON, "-c", "import confluent_kafka"], capture_output=True, check=False).returncode != 0:
-    print("not run: confluent_kafka is missing: apt-get install python3-confluent-kafka")
-    sys.exit(77)
 
 
 class Killed(unittest.TestCase):

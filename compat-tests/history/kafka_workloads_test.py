@@ -5,19 +5,13 @@ Streams' smoke test has fixed names and a fixed length, so a run consists of cyc
 
 import collections
 import contextlib
-import importlib.util
 import itertools
 import os
 import pathlib
 import random
 import shutil
-import sys
 import time
 import unittest
-
-if importlib.util.find_spec("confluent_kafka") is None:
-    print("not run: confluent_kafka is missing: apt-get install python3-confluent-kafka")
-    sys.exit(77)
 
 from harness import fetched, log_dirs
 from harness.cluster import Cluster

@@ -8,7 +8,7 @@ import json
 import pathlib
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from harness.broker import run
 from harness.cluster import ClusterBroker
@@ -22,14 +22,12 @@ VIEW_TAG = "red"
 EARLIEST, LOCAL_START, LAST_TIERED = -2, -4, -5
 POLL_SECONDS = 0.3
 
-T = TypeVar("T")
-
 
 def now_ms() -> int:
     return time.time_ns() // 1_000_000
 
 
-def patiently(condition: Callable[[], T], what: str) -> T:
+def patiently[T](condition: Callable[[], T], what: str) -> T:
     return wait_until(condition, what, poll_seconds=POLL_SECONDS)
 
 

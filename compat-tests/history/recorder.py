@@ -5,6 +5,7 @@ import contextlib
 import json
 import pathlib
 import subprocess
+import sys
 import threading
 import time
 
@@ -12,7 +13,6 @@ from harness.broker import PATIENCE_SECONDS
 from history import History
 
 PARTIES = pathlib.Path(__file__).with_name("parties.py")
-SYSTEM_PYTHON = "/usr/bin/python3"  # python3-confluent-kafka is its
 
 
 class Recorder:
@@ -54,7 +54,7 @@ class Parties:
 
     def __init__(self, recorder, complaints, port, topic, partitions, seed, names):
         self.recorder = recorder
-        command = [SYSTEM_PYTHON, "-B", PARTIES, port, topic, partitions, seed, *names]
+        command = [sys.executable, "-B", PARTIES, port, topic, partitions, seed, *names]
         self.process = subprocess.Popen([str(word) for word in command], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=complaints,
                                         text=True)
         self.reader = threading.Thread(target=self._read, daemon=True)

@@ -86,7 +86,7 @@ class ShareWorkload:
     """Runs from its creation until it is closed. With `librdkafka_python`, that interpreter runs one more member, a real client."""
 
     def __init__(self, ports: Sequence[int], seed: int, produce_seconds: float = 0.02, backoff_ms: int = 0,
-                 librdkafka_python: pathlib.Path | None = None) -> None:
+                 librdkafka_python: str | None = None) -> None:
         self._produce_seconds, self._backoff_ms = produce_seconds, backoff_ms
         self._ports, self._seed, self._session = ports, seed, Session(*ports)
         self._holds: dict[Record, list[Hold]] = collections.defaultdict(list)

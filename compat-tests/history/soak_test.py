@@ -8,22 +8,16 @@ docs/internals/testing.md describes the environment variables.
 
 import concurrent.futures
 import contextlib
-import importlib.util
 import itertools
 import os
 import pathlib
 import random
 import re
 import shutil
-import sys
 import tempfile
 import threading
 import time
 import unittest
-
-if importlib.util.find_spec("confluent_kafka") is None:
-    print("not run: confluent_kafka is missing: apt-get install python3-confluent-kafka")
-    sys.exit(77)
 
 from client_services import SETTINGS as TOKEN_SETTINGS
 from client_services import ClientServices

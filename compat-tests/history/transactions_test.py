@@ -4,17 +4,11 @@ BRAID_KILLS sets the number of faults, which BRAID_FULL raises to 200. BRAID_SEE
 """
 
 import collections
-import importlib.util
 import os
 import random
-import sys
 import tempfile
 import time
 import unittest
-
-if importlib.util.find_spec("confluent_kafka") is None:
-    print("not run: confluent_kafka is missing: apt-get install python3-confluent-kafka")
-    sys.exit(77)
 
 from harness.broker import Broker, eventually
 from harness.cluster import Cluster

@@ -100,14 +100,14 @@ class Arm64Broker(unittest.TestCase):
     def test_the_native_broker_opens_its_directory(self):
         self.expect_to_open(self.emulated, NATIVE)
 
-    def test_a_tarball_of_it_would_need_only_the_oldest_glibc_and_the_fallbacks(self):
+    def test_a_tarball_of_it_would_need_only_the_oldest_glibc(self):
         loaded = subprocess.run(["qemu-aarch64", "-L", SYSROOT, SYSROOT / "lib/ld-linux-aarch64.so.1", "--list", BUILD / "braid"],
                                 stdout=subprocess.PIPE, text=True, check=True).stdout
         libraries = [SYSROOT / word.lstrip("/") for word in loaded.split() if word.startswith(("/lib/", "/usr/lib/"))]
         self.assertIn("libstdc++.so.6", [path.name for path in libraries])
         files = [BUILD / "braid", *(path for path in libraries if not path.name.startswith(("libc.", "libm.", "ld-")))]
         newer = {name for file in files for name, version in glibc_versions.imported_symbols(file).items() if version > complete_package.GLIBC_OLDEST}
-        self.assertLessEqual(newer, complete_package.FALLBACK_SYMBOLS)
+        self.assertEqual(newer, set())
 
 
 if __name__ == "__main__":

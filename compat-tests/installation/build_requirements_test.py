@@ -6,6 +6,7 @@ import os
 import pathlib
 import shutil
 import subprocess
+import sys
 import tempfile
 import unittest
 from unittest import mock
@@ -68,13 +69,13 @@ class Dev(unittest.TestCase):
         (folder / "compat-tests").symlink_to(ROOT / "compat-tests")
         (folder / "calls").touch()
         scripts = {"dpkg-query": "", "apt-cache": "", "id": "echo 0", "uname": "echo Linux", "apt-get": 'echo "apt-get $1" >>calls',
-                   "g++": "echo 'g++ (Debian 12.2.0-14+deb12u1) 12.2.0'",
-                   "cmake": 'if [ "$1" = --version ]; then echo "cmake version 3.25.1"; else echo "cmake $*" >>calls; fi', **dict(programs)}
+                   "g++": "echo 'g++ (GCC) 16.2.0'", "python3": f'exec {sys.executable} "$@"',
+                   "cmake": 'if [ "$1" = --version ]; then echo "cmake version 4.4.4"; else echo "cmake $*" >>calls; fi', **dict(programs)}
         for name, body in scripts.items():
             if body is not None:
                 (folder / name).write_text(f"#!/bin/sh\n{body}\n")
                 (folder / name).chmod(0o755)
-        for name in ("bash", "cat", "dirname", "env", "head", "mkdir", "python3", "sed", "sort"):
+        for name in ("bash", "cat", "dirname", "env", "head", "mkdir", "rm", "sed", "sort"):
             (folder / name).symlink_to(shutil.which(name, path=os.defpath))
         ended = subprocess.run([folder / "dev", *command.split()], capture_output=True, text=True, check=False, env={"PATH": str(folder), **variables})
         return ended, (folder / "calls").read_text()
@@ -88,27 +89,29 @@ class Dev(unittest.TestCase):
             self.assertIn(f"BRAID_BUILD_JOBS must be a number from 1 to 9999, not '{value}'", ended.stderr)
 
     def test_an_old_toolchain_stops_every_build_before_anything_is_installed(self):
-        old_cmake = {"cmake": "echo 'cmake version 3.22.1'"}
-        offered = {"cmake": None, "apt-cache": "echo '     cmake | 3.22.1-1ubuntu1.22.04.2 | mirror jammy-updates/main amd64 Packages'"}
-        old_compiler = {"g++": None, "apt-cache": "echo '       g++ | 4:11.2.0-1ubuntu1 | mirror jammy/main amd64 Packages'"}
+        old_cmake = {"cmake": "echo 'cmake version 3.25.1'"}
         for command, programs, message in (
-                *((command, old_cmake, "cmake 3.25 or later, and this system has 3.22.") for command in ("serve", "package", "test", "full", "cluster")),
-                ("build", offered, "this system has 3.22."), ("build", old_compiler, "g++ 12 or later, and this system has 11.2."),
-                ("build", {"g++": "echo 'g++ (Ubuntu 9.4.0-1ubuntu1~20.04.2) 9.4.0'"}, "this system has 9.4.")):
+                *((command, old_cmake, "cmake 4.4 or later, and this system has 3.25.") for command in ("serve", "package", "test", "full", "cluster")),
+                ("build", {"cmake": None}, "cmake 4.4 or later, and this system has none."),
+                ("build", {"g++": "echo 'g++ (Debian 12.2.0-14+deb12u1) 12.2.0'"}, "g++ 16 or later, and this system has 12.2."),
+                ("build", {"python3": "echo Python 3.9.2"}, "python3 3.14 or later, and this system has 3.9."),
+                ("test", {"javac": "echo javac 17.0.17"}, "javac 25 or later, and this system has 17.0."),
+                ("test", {"go": "echo go version go1.19.8 linux/amd64"}, "go 1.27 or later, and this system has 1.19."),
+                ("test", {"cargo": "echo 'cargo 1.96.0 (30a34c682 2026-05-25)'"}, "cargo 1.100 or later, and this system has 1.96.")):
             with self.subTest(command=command, programs=programs):
                 ended, calls = self.dev(command, programs)
                 self.assertEqual((ended.returncode, calls), (1, ""))
                 self.assertIn(message, ended.stderr)
 
-    def test_without_package_lists_it_stops_after_fetching_them(self):
-        ended, calls = self.dev("serve", {"cmake": None, "apt-cache": "[ ! -s calls ] || echo ' cmake | 3.22.1-1ubuntu1 | mirror'"})
-        self.assertEqual((ended.returncode, calls), (1, "apt-get update\n"))
+    def test_a_failed_fetch_of_the_toolchain_stops_the_build(self):
+        ended, calls = self.dev("build", {"cmake": None, "micromamba": 'echo "micromamba $*" >>calls; exit 3'})
+        self.assertEqual(ended.returncode, 3)
+        self.assertRegex(calls, r"micromamba create .* gxx_impl_linux-\w+=16\n\Z")
 
-    def test_later_versions_and_other_compilers_pass(self):
-        for programs, variables in (({"cmake": "echo 'cmake version 4.1.0'", "g++": "echo 'g++ (GCC) 15.1.1 20250425 (Red Hat 15.1.1-1)'"}, {}),
-                                    ({"g++": "echo 'g++ (GCC) 11.4.1'"}, {"CXX": "clang++"})):
-            ended, _ = self.dev("deps build", programs, **variables)
-            self.assertEqual(ended.returncode, 0, ended.stderr)
+    def test_later_versions_pass(self):
+        for compiler in ("g++ (GCC) 17.1.1 20270425 (Red Hat 17.1.1-1)", "x86_64-conda-linux-gnu-g++ (conda-forge gcc 16.2.0-7) 16.2.0"):
+            ended, calls = self.dev("deps build", {"cmake": "echo 'cmake version 4.10.0'", "g++": f"echo '{compiler}'", "micromamba": "echo fetched >>calls"})
+            self.assertEqual((ended.returncode, "fetched" in calls), (0, False), ended.stderr)
 
     def test_macos_and_windows_get_advice(self):
         for system in ("Darwin", "MINGW64_NT-10.0"):

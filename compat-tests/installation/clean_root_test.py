@@ -21,9 +21,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 NOT_RUN = 77
 # Debian's versions are too old for some clients, so ./dev test uses the machine's own, and skips their tests if there are none.
 # It also skips the check with promtool until ./dev full has installed that. Debian has no micromamba, without which MinIO and Garage are skipped.
-OPTIONAL_PROGRAMS = {"go", "node", "npm", "cargo", "promtool", "micromamba"}
-# These run in a virtual environment with packages from PyPI.
-DRIVERS = ROOT / "compat-tests/clients/drivers"
+OPTIONAL_PROGRAMS = {"go", "java", "javac", "keytool", "mvn", "node", "npm", "cargo", "promtool", "micromamba"}
+TOOLCHAIN = "/root/.cache/braid/toolchain/bin"  # what ./dev fetches
 # Only `./dev full` runs these, after it has installed FULL_PACKAGES.
 FULL_ONLY = {ROOT / "compat-tests/installation" / name
              for name in ("container_image_test.py", "container_network.py", "deployment_test.py", "image_builder.py",
@@ -40,12 +39,13 @@ class CleanRoot:
     def __init__(self, folder: pathlib.Path, suite: str) -> None:
         self.folder, self.host = folder, Packages()
         debian_root.create(folder, suite)
+        shutil.copy(debian_root.micromamba(), folder / "usr/local/bin")
         (folder / "etc/dpkg/dpkg.cfg.d/no-documents").write_text(DPKG_OPTIONS)
         shutil.copytree(ROOT, folder / "root/braid", ignore=lambda parent, _: ["build", ".git"] if pathlib.Path(parent) == ROOT else [])
 
     def run(self, script: str, stdin: str = "") -> str:
-        ended = subprocess.run(debian_root.command(self.folder, f"cd braid; {script}"), input=stdin, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                               text=True, check=False)
+        ended = subprocess.run(debian_root.command(self.folder, f"cd braid; PATH=$PATH:{TOOLCHAIN}; {script}"), input=stdin, stdout=subprocess.PIPE,
+                               stderr=subprocess.STDOUT, text=True, check=False)
         if ended.returncode != 0 and "Failed to fetch" in ended.stdout:
             raise NotRun(f"apt cannot reach its mirror: {ended.stdout[-500:]}")
         if ended.returncode != 0:
@@ -87,7 +87,7 @@ def check_build(root: CleanRoot, build: Build) -> None:
 def check_tests(root: CleanRoot, build: Build) -> None:
     sources = [file for folder in ROOT.iterdir() if folder.is_dir() and folder.name != "build" for file in folder.rglob("*.py")]
     sources = [file for file in sources if file not in FULL_ONLY and file != COVERAGE_ONLY]
-    files, modules = build.files_of("all"), imported_modules([file for file in sources if DRIVERS not in file.parents])
+    files, modules = build.files_of("all"), imported_modules(sources)
     programs = called_programs(sources, root.host)
     assert {"kcat", "java", "strace"} <= set(programs) and modules, "the search for programs and modules is broken"
 
@@ -95,7 +95,9 @@ def check_tests(root: CleanRoot, build: Build) -> None:
     libraries = root.absent_files(files)
     absent_programs = {f"{name} (called by {programs[name].relative_to(ROOT)})": root.host.by_program[name]
                        for name in root.absent('command -v "$name"', set(programs) - OPTIONAL_PROGRAMS)}
-    expect_provided(libraries | root.absent_files(modules) | absent_programs, resolved | root.installed(), "TEST_PACKAGES")
+    expect_provided(libraries | absent_programs, resolved | root.installed(), "TEST_PACKAGES")
+    if absent := root.absent('build/python/bin/python3 -c "import $name"', modules):
+        sys.exit(f"compat-tests/requirements.txt does not provide {', '.join(absent)}")
     root.run(shlex.join(["apt-get", "install", "-y", "--no-install-recommends", *sorted(resolved & set().union(*libraries.values()))]))
     root.run("cmake --preset release -DBRAID_TESTS=ON")
     print(f"the tests configure, and find their {len(files)} system files, {len(modules)} Python modules and {len(programs)} programs")

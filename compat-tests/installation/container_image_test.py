@@ -2,22 +2,19 @@
 
 usage: container_image_test.py [PROGRAM | PACKAGE.deb]
 
-With PROGRAM, a release build from Debian 12, `cmake --build` copies that file instead of compiling. Every other step runs unchanged.
-A package replaces the whole build stage. With either, the image of etcd gets cached programs.
+A package, or the one that is made from the build folder of PROGRAM, replaces the build stage. The image of etcd then gets cached programs.
 """
 
+import pathlib
 import shlex
 import shutil
+import subprocess
 import sys
 
 import debian_root
 from harness import etcd_releases
 from image_builder import ROOT, Buildah
 
-CMAKE_WITHOUT_COMPILING = """#!/bin/sh
-if [ "$1" = --build ]; then cp /usr/local/sbin/prebuilt "$2/braid" && exec /usr/bin/cmake --build "$2" --target braid_glibc_fallbacks; exit 1; fi
-exec /usr/bin/cmake "$@"
-"""
 BROKER_CHECKS = """
 test "$(id -u)" = 1000
 if command -v g++ || {health}; then exit 1; fi
@@ -56,12 +53,9 @@ test -s /usr/share/doc/etcd/go.etcd.io/etcd/server/v3/LICENSE
 """
 
 
-def options_for_prebuilt(folder, program):
-    folder.mkdir()
-    shutil.copy(program, folder / "prebuilt")
-    (folder / "cmake").write_text(CMAKE_WITHOUT_COMPILING)
-    (folder / "cmake").chmod(0o755)
-    return [f"--volume={folder}:/usr/local/sbin:ro"]
+def package_of(program, folder):
+    subprocess.run(["cpack", "-G", "DEB", "--config", pathlib.Path(program).resolve().parent / "CPackConfig.cmake", "-B", folder], check=True)
+    return next(folder.glob("*.deb"))
 
 
 def check_volumes(buildah, memory):
@@ -73,16 +67,16 @@ def check_volumes(buildah, memory):
 
 
 def main(program=None):
-    if not debian_root.can_mount() or not all(map(shutil.which, ("buildah", "debootstrap", "ip", "go"))):
-        print("this test needs root, buildah, debootstrap, iproute2 and Go")
+    if not debian_root.can_mount() or not all(map(shutil.which, ("buildah", "debootstrap", "ip", "go", "micromamba"))):
+        print("this test needs root, buildah, debootstrap, iproute2, Go and micromamba")
         return 77
     etcd_releases.exit_unless_available(etcd_releases.IMAGE_MINORS)
     with debian_root.memory_directory() as memory:
         buildah = Buildah(memory)
-        if program and program.endswith(".deb"):
-            config = buildah.build_around(program)
+        if program:
+            config = buildah.build_around(program if program.endswith(".deb") else package_of(program, memory / "package"))
         else:
-            config = buildah.build("braid", ROOT / "Dockerfile", ROOT, *(options_for_prebuilt(memory / "sbin", program) if program else []))
+            config = buildah.build("braid", ROOT / "Dockerfile", ROOT)
         buildah.run("braid", BROKER_CHECKS.format(command=shlex.join(config["Cmd"]), health=shlex.join(config["Healthcheck"]["Test"][1:])))
         buildah.run("braid", "/mnt/other_images.sh")
         check_volumes(buildah, memory)

@@ -54,6 +54,13 @@ def create(root: pathlib.Path, suite: str) -> None:
     (root / "etc/apt/apt.conf.d/80retries").write_text('Acquire::Retries "3";\nAcquire::Languages "none";\n')
 
 
+def micromamba() -> str:
+    """With it, ./dev fetches its toolchain. Raises NotRun if this machine lacks it."""
+    if program := shutil.which("micromamba"):
+        return program
+    raise NotRun("micromamba is missing")
+
+
 def command(root: pathlib.Path, script: str, user: str = "root", own_network: bool = False) -> list[str]:
     """Runs a shell script in the root, with the environment of a login. Its processes end with it."""
     network, loopback = (["--net"], "ip link set lo up && ") if own_network else ([], "")

@@ -6,13 +6,12 @@ The image is built around the package, by default that of the build which BRAID_
 The first run also builds the guest, in ~/.cache/braid.
 """
 
-import pathlib
 import shutil
-import subprocess
 import sys
 
 import debian_root
 import docker_guest
+from container_image_test import package_of
 from harness import etcd_releases, fetched
 from harness.broker import PROGRAM
 from image_builder import HERE, ROOT, Buildah
@@ -45,14 +44,9 @@ def add_java(folder):
         if stale:
             fetched.run(["mvn", "-q", "-B", "-f", SOURCES / "pom.xml", "dependency:build-classpath", f"-Dmdep.outputFile={place}/classpath"])
         classpath = (place / "classpath").read_text()
-    fetched.build(["javac", "--release", "17", "-d", folder / "java", "-cp", classpath, SOURCES / "WithJava.java"])
+    fetched.build(["javac", "--release", "17", "-d", folder / "java", "-cp", classpath, SOURCES / "WithJava.java"])  # the guest has Debian's Java
     for jar in classpath.split(":"):
         shutil.copy(jar, folder / "java")
-
-
-def make_package(folder):
-    subprocess.run(["cpack", "-G", "DEB", "--config", pathlib.Path(PROGRAM).resolve().parent / "CPackConfig.cmake", "-B", folder], check=True)
-    return next(folder.glob("*.deb"))
 
 
 def add_images(folder, memory, package):
@@ -78,7 +72,7 @@ def main(arguments):
         for check, add in (("go", add_go), ("python", add_python), ("java", add_java)):
             if check in checks:
                 add(folder)
-        add_images(folder, memory, package or make_package(memory / "packages"))
+        add_images(folder, memory, package or package_of(PROGRAM, memory / "packages"))
         exit_code = GUEST.run(folder, GUEST_SECONDS)
     print(f"{'passed' if exit_code == 0 else 'failed'} under Docker: {', '.join(checks)}")
     return exit_code

@@ -1,4 +1,4 @@
-"""The README's commands on a minimal Debian root made by debootstrap, from a `git clone` of HEAD, as a user with sudo.
+"""The README's commands on a minimal Debian root made by debootstrap, from a `git clone` of HEAD, as a user with sudo and micromamba.
 
 usage: fresh_root_test.py SUITE [test] [unoptimized]
        fresh_root_test.py packages
@@ -44,6 +44,7 @@ def create_root(root, suite):
 
 
 def clone_into(builder):
+    shutil.copy(debian_root.micromamba(), builder / "usr/local/bin")
     subprocess.run(["git", "-C", ROOT, "bundle", "create", "-q", builder / "braid.bundle", "HEAD"], check=True)
     inside(builder, f"{APT_INSTALL} sudo git ca-certificates; echo 'tester ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/tester", user="root")
     inside(builder, "git clone -q /braid.bundle braid")
@@ -71,8 +72,8 @@ def check_built_packages():
 
 
 def main(suite, *options):
-    if os.geteuid() != 0 or not all(map(shutil.which, ("debootstrap", "ip"))):
-        print("this test needs root, debootstrap and iproute2")
+    if os.geteuid() != 0 or not all(map(shutil.which, ("debootstrap", "ip", "micromamba"))):
+        print("this test needs root, debootstrap, iproute2 and micromamba")
         return 77
     if suite == "packages":
         check_built_packages()
@@ -82,9 +83,10 @@ def main(suite, *options):
         create_root(builder, suite)
         subprocess.run(["cp", "-a", builder, server], check=True)
         if "unoptimized" in options:
-            compiler = builder / "usr/local/bin/c++"
-            compiler.write_text('#!/bin/sh\nexec /usr/bin/c++ "$@" -O0\n')
-            compiler.chmod(0o755)
+            launcher = builder / "usr/local/bin/unoptimized"
+            launcher.write_text('#!/bin/sh\nexec "$@" -O0\n')
+            launcher.chmod(0o755)
+            (builder / "etc/profile.d/unoptimized.sh").write_text("export CMAKE_CXX_COMPILER_LAUNCHER=unoptimized\n")
 
         clone_into(builder)
         inside(builder, "time braid/dev serve --version")

@@ -31,6 +31,7 @@ class Buildah:
         self.command = ["buildah", "--root", f"{folder}/storage", "--runroot", f"{folder}/run"]
         self.folder = folder
         self._import_base()
+        self._import_micromamba()
 
     def output(self, *arguments):
         return subprocess.run([*self.command, *arguments], check=True, stdout=subprocess.PIPE, text=True, timeout=BUILD_SECONDS).stdout.strip()
@@ -44,6 +45,11 @@ class Buildah:
         container = self.output("from", "scratch")
         self.output("add", container, root, "/")
         self.output("commit", "--quiet", "--rm", container, BASE)
+
+    def _import_micromamba(self):
+        container = self.output("from", "scratch")
+        self.output("add", container, debian_root.micromamba(), "/bin/micromamba")
+        self.output("commit", "--quiet", "--rm", container, re.search(r"--from=(\S+/micromamba:\S+)", (ROOT / "Dockerfile").read_text())[1])
 
     def build(self, image, dockerfile, context, *options):
         """Returns the image's configuration. Only Docker's format has a health check."""

@@ -52,10 +52,10 @@ class Helpers(unittest.TestCase):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-")))
         (self.folder / "braid").symlink_to(pathlib.Path(PROGRAM).resolve())
 
-    def prepare(self, package, *command):
+    def prepare(self, *command):
         try:
-            fetched.needs(command[0], package)
-            (fetched.run if package == "maven" else fetched.build)(command, cwd=self.folder)
+            fetched.needs(command[0])
+            (fetched.run if command[0] == "mvn" else fetched.build)(command, cwd=self.folder)
         except fetched.NotRun as reason:
             self.skipTest(str(reason))
 
@@ -69,18 +69,18 @@ class Helpers(unittest.TestCase):
             eventually(lambda: not list(self.folder.glob("braid-dev-*")), "the broker's directory to go")
 
     def test_junit(self):
-        self.prepare("maven", "mvn", "-q", "-B", "dependency:copy", f"-Dartifact={JUNIT}", "-DoutputDirectory=.")
+        self.prepare("mvn", "-q", "-B", "dependency:copy", f"-Dartifact={JUNIT}", "-DoutputDirectory=.")
         jar, = self.folder.glob("*.jar")
         (self.folder / "Braid.java").write_text(in_guide(r"(?s)```java\n(.*?)```"))
         (self.folder / "OrdersTest.java").write_text(JAVA_TEST.replace("USE", in_guide(r"`(@RegisterExtension .*?)`")))
-        self.prepare("openjdk-17-jdk-headless", "javac", "-cp", jar, "Braid.java", "OrdersTest.java")
+        self.prepare("javac", "-cp", jar, "Braid.java", "OrdersTest.java")
         self.expect_a_broker_for("java", "-XX:TieredStopAtLevel=1", "-jar", jar, "execute", "--class-path=.", "--select-class=OrdersTest", "--fail-if-no-tests")
 
     def test_go(self):
         imports = "".join(f'import "{name}"\n' for name in re.findall("`(.*?)`", in_guide(r"It imports (.*)")))
         test = GO_TEST.replace("USE", in_guide(r"`(servers := .*?)`"))
         (self.folder / "orders_test.go").write_text(f"package orders\n{imports}" + in_guide(r"(?s)```go\n(.*?)```") + test)
-        self.prepare("golang", "go", "test", "-c", "-o", "orders.test", "orders_test.go")
+        self.prepare("go", "test", "-c", "-o", "orders.test", "orders_test.go")
         self.expect_a_broker_for("./orders.test")
 
 

@@ -99,7 +99,7 @@ class Packages(unittest.TestCase):
     def test_the_deb_serves_and_declares_its_libraries_and_configuration(self):
         self.expect_installed(self.root / "usr")
         self.assertLessEqual({"libzstd1", "ca-certificates"}, set(re.split(r"[,\s]+", output("dpkg-deb", "--field", self.deb, "Depends"))))
-        self.assertEqual(list(self.root.rglob("*.so*")), [])
+        self.assertEqual({path.name for path in self.root.rglob("*.so*")}, {path.name for path in BUILD.glob("lib/braid/*")})
         config = (self.root / "DEBIAN/conffiles").read_text().strip()
         self.assertTrue((self.root / config.lstrip("/")).is_file())
         self.assertIn(f"ExecStart=braid serve {config}\n", (self.root / "usr/lib/systemd/system/braid.service").read_text())
@@ -159,7 +159,7 @@ class Packages(unittest.TestCase):
         self.assertIn("version 2.34", output("chroot", root, "/lib64/libc.so.6"))
         with self.serving(*braid, "serve", "/opt/braid/share/braid/server.properties", user={}) as (address, _):
             output(ROOT / "compat-tests/installation/view_round_trip.sh", address, *braid, env=self.environment)
-        # CLI11 throws for an unknown option, and unwinding needs the fallback for _dl_find_object.
+        # CLI11 throws for an unknown option, and unwinding must not need _dl_find_object of glibc 2.35.
         ended = subprocess.run([*braid, "serve", "--no-such-option"], env=self.environment, capture_output=True, text=True, check=False)
         self.assertEqual(ended.returncode, 2, ended.stderr)
 

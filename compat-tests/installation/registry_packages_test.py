@@ -25,12 +25,12 @@ from harness.broker import PATIENCE_SECONDS, PROGRAM, SANITIZED, eventually
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 GUIDE = (ROOT / "docs/guides/testing.md").read_text()
 SECONDS_MAX = 15
-PYTHON_CLIENT, NODE_CLIENT = ["pytest==9.2.0", "confluent-kafka==2.16.1"], ["kafkajs@2.2.4"]
+PYTHON_CLIENT, NODE_CLIENT = ["pytest==9.2.0", "confluent-kafka==2.16.2"], ["kafkajs@2.2.4"]
 PYTHON_TOOLS = ["auditwheel==6.8.2", "pytest-xdist==3.9.0", "mypy==2.5.0"]
-NODE_TOOLS = ["jest@30.5.2", "vitest@4.1.12", "typescript@5.9.3"]
-MANAGERS = ["@yarnpkg/cli-dist@4.19.0", "yarn-classic@npm:yarn@1.22.22", "pnpm@10.34.11", "bun@1.5.0", "deno@2.9.6"]
+NODE_TOOLS = ["jest@30.5.2", "vitest@5.1.2", "typescript@7.1.2"]
+MANAGERS = ["@yarnpkg/cli-dist@4.19.0", "yarn-classic@npm:yarn@1.22.22", "pnpm@12.31.0", "bun@1.5.0", "deno@2.9.10"]
 QUIET_NPM = {"npm_config_audit": "false", "npm_config_fund": "false", "npm_config_update_notifier": "false"}
-ROOT_PACKAGES = ("python3-venv", "npm")
+ROOT_PACKAGES = ("python=3.14", "nodejs=26")  # from conda-forge
 FAILING_TEST = "def test_it(braid_broker):\n    assert not braid_broker.port\n"
 MERGED_MARKERS = """
 import json, subprocess, pytest
@@ -224,7 +224,7 @@ class Npm(unittest.TestCase):
 
     def test_typescript_reads_its_types(self):
         (self.folder / "typed.mts").write_text(TYPED_SCRIPT)
-        printed = self.run_here("tsc", "--noEmit", "--strict", "--module", "node16", "--target", "es2022", "--skipLibCheck", "typed.mts", status=2)
+        printed = self.run_here("tsc", "--noEmit", "--strict", "--module", "nodenext", "--target", "es2022", "--skipLibCheck", "typed.mts", status=2)
         self.assertRegex(printed, r"\Atyped\.mts\(4,\d+\): error TS2322.*\n( .*\n)*\Z")
 
     def test_the_published_package_has_a_program_for_each_architecture(self):
@@ -303,21 +303,24 @@ class Managers(unittest.TestCase):
 
 
 class CleanRoot(unittest.TestCase):
-    """Debian 12 with its Python and Node.js. The guide's commands run without a network: the client and pytest are downloaded before, but not installed."""
+    """Debian 12 with Python and Node.js. The guide's commands run without a network: the client and pytest are downloaded before, but not installed."""
 
     @classmethod
     def setUpClass(cls):
         if not debian_root.can_mount() or not shutil.which("ip"):
             raise unittest.SkipTest("this test needs root and iproute2")
         try:
-            base = debian_root.cached_base()
+            base, micromamba = debian_root.cached_base(), debian_root.micromamba()
         except fetched.NotRun as reason:
             raise unittest.SkipTest(str(reason)) from None
 
         def fill(root):
             output("cp", "--archive", f"{base}/.", root)
-            debian_root.install(root, ROOT_PACKAGES)
-            output(*debian_root.command(root, "useradd --create-home tester"))
+            debian_root.install(root, ["ca-certificates"])
+            shutil.copy(micromamba, root / "usr/local/bin")
+            (root / "etc/profile.d/languages.sh").write_text("PATH=/opt/languages/bin:$PATH\n")
+            create = f"micromamba create --yes --override-channels --channel conda-forge --prefix /opt/languages {' '.join(ROOT_PACKAGES)}"
+            output(*debian_root.command(root, f"useradd --create-home tester; {create}"))
 
         cls.root = debian_root.cached("python-and-node", str(ROOT_PACKAGES), fill)
 
@@ -341,7 +344,7 @@ class CleanRoot(unittest.TestCase):
 
     def test_pip(self):
         wrap("wheel", self.packages, TARBALL)
-        fetch(sys.executable, "-m", "pip", "download", "--python-version=3.11", "--only-binary=:all:", "--dest", self.project / "downloads", *PYTHON_CLIENT)
+        fetch(sys.executable, "-m", "pip", "download", "--only-binary=:all:", "--dest", self.project / "downloads", *PYTHON_CLIENT)
         (self.project / "test_orders.py").write_text(*blocks("Python", "python"))
         commands, = blocks("Python", "sh")
         self.expect_in_time("Python", "python3 -m venv venv", f". venv/bin/activate; export PIP_NO_INDEX=1 PIP_FIND_LINKS=downloads\n{commands}", " 1 passed ")

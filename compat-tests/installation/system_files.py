@@ -7,9 +7,10 @@ import pathlib
 import re
 import shutil
 import subprocess
+import sysconfig
 from collections.abc import Iterable, Iterator
 
-DEBIAN_PYTHON_MODULES = pathlib.Path("/usr/lib/python3/dist-packages")
+PYTHON_MODULES = pathlib.Path(sysconfig.get_path("purelib"))
 # Their first argument is always a program or a command line.
 LAUNCHERS = re.compile(r"subprocess\.(run|Popen|call|check_call|check_output)|os\.execvpe?|shutil\.which|(fetched\.)?needs")
 OPTION = re.compile(r"--?[A-Za-z]")
@@ -31,11 +32,11 @@ class Build:
         return output("ninja", "-n", "-C", self.folder, "-t", *tool)
 
     def files_of(self, target: str) -> set[str]:
-        """The headers, libraries and other inputs from outside the project. The compiler's built-in headers come with any compiler."""
+        """The headers, libraries and other inputs from outside the project. Those of the compiler and its standard library come with any toolchain."""
         inputs = self.ninja("inputs", target).splitlines()
         files = {name for name in inputs if name.startswith("/")}.union(*(self.headers.get(name, ()) for name in inputs))
         built_in = output(self.cache["CMAKE_CXX_COMPILER"], "-print-file-name=include").strip()
-        own = tuple(os.path.realpath(folder) + "/" for folder in (self.folder, self.cache["CMAKE_HOME_DIRECTORY"], built_in))
+        own = tuple(os.path.realpath(folder) + "/" for folder in (self.folder, self.cache["CMAKE_HOME_DIRECTORY"], built_in, self.cache["BRAID_GCC_FOLDER"]))
         return {name for name in files if not os.path.realpath(name).startswith(own)}
 
     def precompiled_headers(self) -> set[str]:
@@ -91,7 +92,7 @@ def called_programs(files: list[pathlib.Path], packages: Packages) -> dict[str, 
 
 
 def imported_modules(files: list[pathlib.Path]) -> set[str]:
-    """The paths of the modules from Debian's python3-* packages that Python files import."""
+    """The modules that Python files import from the packages of this interpreter."""
     names = set()
     for _, node in python_nodes(files):
         if isinstance(node, ast.Import):
@@ -100,4 +101,4 @@ def imported_modules(files: list[pathlib.Path]) -> set[str]:
             names.add(node.module)
     own = {part for file in files for part in (file.stem, file.parent.name)}
     roots = {name.partition(".")[0] for name in names} - own
-    return {str(path) for root in roots for path in (DEBIAN_PYTHON_MODULES / root, DEBIAN_PYTHON_MODULES / f"{root}.py") if path.exists()}
+    return {root for root in roots if (PYTHON_MODULES / root).exists() or (PYTHON_MODULES / f"{root}.py").exists()}

@@ -48,7 +48,7 @@ UNTIL_INTERRUPTED = {r"braid serve(?!.*(--check-config|--print-config|--help|&$)
 
 
 class Terminal(ServerProcess):
-    def __init__(self, reader: "Reader", line: str, ready: str) -> None:
+    def __init__(self, reader: Reader, line: str, ready: str) -> None:
         super().__init__(reader.folder / f"terminal-{len(reader.terminals)}", cwd=reader.folder)
         self.line, self.ready, self.environment = line, ready, dict(reader.environment)
         if ".properties" not in line:  # a broker must not use the default data directory, or the HTTP port of another

@@ -286,7 +286,7 @@ class FromOldestKafka(KafkaCase):
 
 def run_if_kafka_is_available():
     try:
-        for tool, package in (("java", "openjdk-17-jdk-headless"), ("mvn", "maven"), ("kcat", "kcat")):
+        for tool, package in (("java", None), ("mvn", None), ("kcat", "kcat")):
             fetched.needs(tool, package)
         kafka.jars()
         for jars in kafka_applications.POMS:

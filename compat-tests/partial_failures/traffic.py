@@ -6,6 +6,7 @@ import functools
 import itertools
 import pathlib
 import subprocess
+import sys
 import threading
 import time
 from collections.abc import Iterator, Mapping, Sequence
@@ -29,7 +30,7 @@ Stream = tuple[str, str, int]  # client, operation and index
 @functools.cache
 def commands() -> dict[str, list[str]]:
     """Downloads the clients the first time. Raises fetched.NotRun."""
-    return {"librdkafka": [str(fetched.python()), "-B", str(fetched.HERE / "drivers/confluent_steady.py")], "Java": fetched.java("clients.Steady")}
+    return {"librdkafka": [sys.executable, "-B", str(fetched.HERE / "drivers/confluent_steady.py")], "Java": fetched.java("clients.Steady")}
 
 
 def create_topics(cluster: ThreeHosts) -> None:

@@ -15,8 +15,8 @@ SOURCES = pathlib.Path(__file__).resolve().parent / "streams"
 
 def class_path():
     try:
-        fetched.needs("javac", "openjdk-17-jdk-headless")
-        fetched.needs("mvn", "maven")
+        fetched.needs("javac")
+        fetched.needs("mvn")
         with fetched.folder("streams", SOURCES / "pom.xml") as (place, stale):
             if stale:
                 fetched.run(["mvn", "-q", "-B", "-f", SOURCES / "pom.xml", "dependency:build-classpath", f"-Dmdep.outputFile={place}/classpath.txt"])

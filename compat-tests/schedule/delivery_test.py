@@ -1,4 +1,4 @@
-"""librdkafka produces to a schedule topic and consumes its target, over kills, moves and failovers. It needs Debian's Python."""
+"""librdkafka produces to a schedule topic and consumes its target, over kills, moves and failovers."""
 
 import json
 import pathlib

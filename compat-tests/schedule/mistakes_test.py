@@ -1,4 +1,4 @@
-"""Ordinary uses of schedule topics by librdkafka that once went wrong without a word. It needs Debian's Python."""
+"""Ordinary uses of schedule topics by librdkafka that once went wrong without a word."""
 
 import json
 import pathlib

@@ -1,6 +1,6 @@
-# TLS and SASL. Certificates and tokens are generated with Debian's python3-cryptography and python3-jwt.
+# TLS and SASL.
 function(braid_security_test name script)
-  braid_python_test(security.${name} ${script}_test.py TIMEOUT 900 SYSTEM_PYTHON ENV ${ARGN})
+  braid_python_test(security.${name} ${script}_test.py TIMEOUT 900 ENV ${ARGN})
 endfunction()
 
 foreach(name client_login cluster http_port kafka_differential kafka_setups kerberos kerberos_renewal login_limits oauth own_clients sasl scram_decoy settings tls)

@@ -1,6 +1,6 @@
 """Key stores, trust stores and client certificates give the same result on Braid as with Kafka's DefaultSslEngineFactory.
 
-The files are made by keytool, openssl and python3-cryptography. kafka_differential_test.py runs this file.
+The files are made by keytool, openssl and Python's cryptography. kafka_differential_test.py runs this file.
 """
 
 import contextlib

@@ -19,8 +19,8 @@ from harness.secure_broker import MECHANISMS, PASSWORD, SecureBroker
 PROBES = pathlib.Path(__file__).resolve().parent / "probes"
 CLIENT = os.environ.get("BRAID_CLIENT", "librdkafka")
 COMMANDS = {
-    "librdkafka": lambda: [sys.executable, PROBES / "librdkafka.py"],
-    "librdkafka_pypi": lambda: [fetched.python(), PROBES / "librdkafka.py"],
+    "librdkafka": lambda: ["/usr/bin/python3", PROBES / "librdkafka.py"],  # Debian's older version
+    "librdkafka_pypi": lambda: [sys.executable, PROBES / "librdkafka.py"],
     "java": lambda: kafka.java(PROBES / "Probe.java"),
     "franz_go": lambda: fetched.go("franzlogin"),
     "kafkajs": lambda: [*fetched.node()[:-1], PROBES / "kafkajs.cjs"],

@@ -134,7 +134,7 @@ class Pair:
 
     def first_difference(self, name: str, steps: Iterable[Step]) -> Finding | None:
         """A generator of steps is sent Kafka's responses."""
-        walk: Generator[Step, Any, None] = steps if isinstance(steps, Generator) else (step for step in steps)
+        walk: Generator[Step, Any] = steps if isinstance(steps, Generator) else (step for step in steps)
         judge, expected = Judge(Result(name, ""), self._clusters[1], self._known), None
         with Session(self._clusters[0]) as of_kafka, Session(self._clusters[1]) as of_braid, contextlib.suppress(StopIteration):
             for number in itertools.count(1):

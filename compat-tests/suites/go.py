@@ -21,7 +21,7 @@ class GoSuite(Suite):
     parts = {}  # of tests whose parts are a test each
 
     def prepare(self):
-        fetched.needs("go", "golang")
+        fetched.needs("go")
         with fetched.folder(self.name, pathlib.Path(__file__)) as (place, stale):
             self.place = place
             if stale:

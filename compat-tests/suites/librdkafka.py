@@ -11,7 +11,7 @@ from harness import fetched, kafka
 from suite import FAIL, PASS, SKIP, Suite, call, last_line
 
 RECIPE = pathlib.Path(__file__).with_name("librdkafka.sh")
-DEBIAN_PACKAGES = {"npm": "npm", "make": "make", "curl-config": "libcurl4-openssl-dev", "javac": "openjdk-17-jdk-headless"}
+DEBIAN_PACKAGES = {"npm": None, "make": "make", "curl-config": "libcurl4-openssl-dev", "javac": None}
 BUILD_SECONDS = 1800  # some minutes on two idle cores
 TOOLS = {
     "kafka-topics.sh": ["org.apache.kafka.tools.TopicCommand"],

@@ -30,7 +30,7 @@ class NodeRdkafka(Suite):
     settings = {"num.partitions": "1"}
 
     def prepare(self):
-        for tool, package in {"npm": "npm", "make": "make", "g++": "g++"}.items():
+        for tool, package in {"npm": None, "make": "make", "g++": "g++"}.items():
             fetched.needs(tool, package)
         with fetched.folder(self.name, RECIPE) as (place, stale):
             if stale:

@@ -22,7 +22,7 @@ class RustRdkafka(Suite):
     settings = {"num.partitions": "3"}
 
     def prepare(self):
-        for tool, package in {"cargo": "cargo-web", "cmake": "cmake", "make": "make"}.items():
+        for tool, package in {"cargo": None, "cmake": "cmake", "make": "make"}.items():
             fetched.needs(tool, package)
         with fetched.folder(self.name, RECIPE) as (place, stale):
             if stale:

@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 #include <type_traits>
+#include <utility>
 
 #include "protocol/base/bytes.h"
 #include "protocol/base/strong_int.h"
@@ -45,7 +46,7 @@ class JsonText {
   template <class Enum>
     requires std::is_enum_v<Enum>
   void value(Enum code) {
-    value(static_cast<std::underlying_type_t<Enum>>(code));
+    value(std::to_underlying(code));
   }
   /// Appends a value that is already valid JSON.
   void raw(std::string_view text);

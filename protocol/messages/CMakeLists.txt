@@ -1,6 +1,5 @@
 # One .h, .cc and _json.cc per schema file, generated into the build folder. All by one command: starting Python takes longer than a file does,
 # and what stays the same is not touched, so that a change to one schema compiles its files and their users alone.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(generated ${PROJECT_BINARY_DIR}/generated/protocol/messages)
 set(schema_folder ${PROJECT_SOURCE_DIR}/protocol/schema)
 set(generate ${CMAKE_COMMAND} -E env PYTHONDONTWRITEBYTECODE=1

@@ -59,15 +59,9 @@ class Reader {
     Unsigned value;
     std::memcpy(&value, at_, sizeof value);
     at_ += sizeof value;
-    return to_host(value);
+    return std::byteswap(value);
   }
-
-  static std::uint8_t to_host(std::uint8_t value) { return value; }
-  static std::uint16_t to_host(std::uint16_t value) { return __builtin_bswap16(value); }
-  static std::uint32_t to_host(std::uint32_t value) { return __builtin_bswap32(value); }
-  static std::uint64_t to_host(std::uint64_t value) { return __builtin_bswap64(value); }
-  static_assert(std::endian::native == std::endian::little,
-                "to_host swaps: all Debian machines that we build for are little-endian");
+  static_assert(std::endian::native == std::endian::little, "Reader and Writer swap the bytes of every field");
 
   const std::byte* at_;
   const std::byte* end_;

@@ -51,15 +51,10 @@ class Writer {
   void external(ByteView value);
 
  private:
-  static std::uint8_t to_wire(std::uint8_t value) { return value; }
-  static std::uint16_t to_wire(std::uint16_t value) { return __builtin_bswap16(value); }
-  static std::uint32_t to_wire(std::uint32_t value) { return __builtin_bswap32(value); }
-  static std::uint64_t to_wire(std::uint64_t value) { return __builtin_bswap64(value); }
-
   template <class Unsigned>
   void fixed(Unsigned value) {
     need(sizeof value);
-    const Unsigned wire = to_wire(value);
+    const Unsigned wire = std::byteswap(value);
     std::memcpy(at_, &wire, sizeof wire);
     at_ += sizeof wire;
   }

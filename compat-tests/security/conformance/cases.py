@@ -20,10 +20,10 @@ class Case:
     refusal: str | None = None  # Kafka accepts it, and Braid refuses with this in its message
     own_result: Any = None  # Braid's result, where it differs from Kafka's on purpose
 
-    def refused(self, message: str) -> "Case":
+    def refused(self, message: str) -> Case:
         return dataclasses.replace(self, refusal=message)
 
-    def differs(self, value: Any) -> "Case":
+    def differs(self, value: Any) -> Case:
         return dataclasses.replace(self, own_result=value)
 
 

@@ -194,7 +194,7 @@ TEST_F(AutomaticRelocation, SlicesOfOneReadEndNearEachOtherInTheLog) {
   for (int i = 0; i < 800; ++i)
     if (i % kTopics != 0 || i % (2 * kTopics) == 0) append(i % kTopics);
   std::vector<ReadPlan> plans(kTopics);
-  for (int topic = 0; ReadPlan & plan : plans)
+  for (int topic = 0; ReadPlan& plan : plans)
     plan = world.store->plan_read(world.id(topic++), {Offset{0}, Offset{50}, 20'000}).value();
   EXPECT_EQ(world.store->read_many(plans, {.bytes_left = 1 << 20})[0]->batches.size(), 20U);
   const ReadResults aligned = world.store->read_many(plans, {.bytes_left = 1 << 20, .ends_together = true});
@@ -208,7 +208,7 @@ TEST_F(AutomaticRelocation, AReadOfBothPlacesSpendsItsBudgetInRequestOrder) {
   world.clean(1000);
   ASSERT_EQ(boundary(0) - boundary(1), 9);
   std::vector<ReadPlan> plans(kTopics);
-  for (int topic = 0; ReadPlan & plan : plans)
+  for (int topic = 0; ReadPlan& plan : plans)
     plan = world.store->plan_read(world.id(topic++), {Offset{0}, Offset{9}, 10'000}).value();
   const ReadResults results = world.store->read_many(plans, {.bytes_left = 44'500, .ends_together = true});
   for (int topic = 0; const Result<ReadBatches>& result : results) {

@@ -20,7 +20,7 @@ def stop(number: int, _frame: object) -> None:
         sys.exit(128 + number)
 
 
-def resend_lost_signal(ignored: "sys.UnraisableHookArgs") -> None:
+def resend_lost_signal(ignored: sys.UnraisableHookArgs) -> None:
     """Python ignores an exception in a fork handler or a destructor, including the SystemExit of stop()."""
     if isinstance(ignored.exc_value, SystemExit) and isinstance(ignored.exc_value.code, int):
         threading.Timer(0.1, os.kill, (os.getpid(), ignored.exc_value.code - 128)).start()

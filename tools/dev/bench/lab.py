@@ -8,7 +8,7 @@ import tempfile
 import time
 import traceback
 from collections.abc import Callable, Iterator, Mapping
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 from bench import driver, method
 from bench.deployment import BraidBuild, Deployment, Settings, Volumes
@@ -19,7 +19,6 @@ from harness.products import Product
 from harness.secure_broker import TLS
 from harness.server_process import HOST, reserve_port, wait_until
 
-T = TypeVar("T")
 NO_FSYNC = {"flush.mode": "async"}  # as Kafka's default; `braid bench --durable` still gets its fsyncs
 BRAID_SETTINGS = {"http.listener": "", "group.initial.rebalance.delay.ms": 0}
 QUIET_CORE_PERCENT = 25
@@ -144,7 +143,7 @@ class Run:
             while file.readinto(buffer):
                 pass
 
-    def rounds(self, title: str, columns: Mapping[str, T], count: int = 0) -> Iterator[tuple[str, T]]:
+    def rounds[T](self, title: str, columns: Mapping[str, T], count: int = 0) -> Iterator[tuple[str, T]]:
         """Yields the columns in the order A B, B A, A B, so that a drift in the machine's speed affects all alike.
         If the machine changes during a round, the samples that were added meanwhile are marked. A caller that adds them later uses `marks`."""
         count, self.marks = count or self.options.rounds, {}
@@ -166,7 +165,7 @@ class Run:
         progress(f"  this round is marked: {reason}")
         self.marks[self._round] = ", and ".join(filter(None, (self.marks.get(self._round), reason)))
 
-    def from_the_right_place(self, name: str, attempt: Callable[[], tuple[T, float]], from_disk: bool = False) -> T:
+    def from_the_right_place[T](self, name: str, attempt: Callable[[], tuple[T, float]], from_disk: bool = False) -> T:
         """Within rounds(), repeats a read until it comes from the page cache, or from the disk. If it never does, the round is marked.
         `attempt` returns its result, and the bytes that the broker took from the disk for each byte."""
         for number in itertools.count(1):

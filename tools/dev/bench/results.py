@@ -151,7 +151,7 @@ class Results:
         if text not in self.notes:
             self.notes.append(text)
 
-    def merge(self, other: "Results") -> None:
+    def merge(self, other: Results) -> None:
         for table in other.tables:
             for row, cells in table.rows.items():
                 self.table(table.title, table.baseline).rows.setdefault(row, {}).update(cells)

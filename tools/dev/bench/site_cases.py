@@ -8,6 +8,7 @@ import itertools
 import json
 import math
 import os
+import sys
 import tempfile
 import time
 from collections.abc import Callable, Sequence
@@ -44,7 +45,7 @@ _group_numbers = itertools.count()
 
 
 def librdkafka(mode: str) -> Command:
-    return [fetched.python(), "-B", fetched.HERE / "drivers/confluent_site.py", mode]
+    return [sys.executable, "-B", fetched.HERE / "drivers/confluent_site.py", mode]
 
 
 def java() -> Command:

@@ -4,6 +4,7 @@ import contextlib
 import dataclasses
 import json
 import re
+import sys
 import time
 from collections.abc import Callable
 
@@ -40,7 +41,7 @@ def java_group(servers: str) -> Command:
 
 
 def librdkafka_group(servers: str) -> Command:
-    return [fetched.python(), "-B", fetched.HERE / "drivers/confluent_site_group.py", servers, "librdkafka", MEMBERS]
+    return [sys.executable, "-B", fetched.HERE / "drivers/confluent_site_group.py", servers, "librdkafka", MEMBERS]
 
 
 READERS = {"replay": [Reader("franz-go", 1, lambda servers: [*franz_go(), "read", servers])],

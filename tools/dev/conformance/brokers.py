@@ -3,11 +3,11 @@
 import contextlib
 import dataclasses
 import functools
-import os
 import pathlib
 import re
 import socket
 import subprocess
+import sys
 import tempfile
 from collections.abc import Callable, Iterator
 
@@ -61,7 +61,7 @@ def _product(label: str, product: Product) -> Iterator[Running]:
 
 
 def _kfake() -> contextlib.AbstractContextManager[Running]:
-    fetched.needs("go", "golang")
+    fetched.needs("go")
     with fetched.folder("kfake", KFAKE / "main.go", KFAKE / "go.sum") as (place, stale):
         if stale:
             fetched.run(["go", "build", "-o", place / "kfake", "."], fetched.COMPILE_SECONDS, cwd=KFAKE)
@@ -73,7 +73,7 @@ def _kfake() -> contextlib.AbstractContextManager[Running]:
 @contextlib.contextmanager
 def _librdkafka_mock() -> Iterator[Running]:
     """It lives inside a client, and ends when its standard input is closed."""
-    with subprocess.Popen([os.fspath(fetched.python()), "-c", MOCK], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as mock:
+    with subprocess.Popen([sys.executable, "-c", MOCK], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as mock:
         assert mock.stdout
         try:
             port, version = mock.stdout.readline().split()

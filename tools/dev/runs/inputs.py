@@ -18,6 +18,7 @@ TEST = re.compile(r"_(test|fuzz)\.\w+$")
 TEST_SUPPORT = re.compile(r"/(testing|mutants|fixtures)/|^docs/(internals/formats/|reference/topic_kinds)")  # with the pages that unit tests read
 READS_EVERYTHING = ("dev", "tools/dev/tidy", "compat-tests/installation", "tools/dev/runs", "tools/dev/website")
 PYTHON_PATH = ("compat-tests", "tools/dev")
+PYTHON_ENVIRONMENT = {".python-version", "compat-tests/requirements.txt"}
 JOB_COUNTS = ("BRAID_TEST_JOBS", "BRAID_BUILD_JOBS")  # no result depends on these variables
 RESULTS_FILE = "tools/dev/runs/results.tsv"  # a run writes it
 
@@ -66,7 +67,7 @@ class Inputs:
         parents = [str(each) for each in pathlib.PurePath(script).parents]
         named = {posixpath.normpath(f"{parent}/{literal}") for literal in path_literals(tree) for parent in parents} - set(parents)
         modules = {f"{parent}/{module.replace('.', '/')}.py" for module in imported_modules(tree) for parent in (*parents, *PYTHON_PATH)}
-        return {path for name in named | modules for path in self.without_tests(name)}
+        return {path for name in named | modules | PYTHON_ENVIRONMENT for path in self.without_tests(name)}
 
     def reachable(self, paths: Iterable[str]) -> set[str]:
         found, left = set(), list(paths)

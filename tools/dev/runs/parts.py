@@ -17,7 +17,6 @@ from summaries import count_of_microbenchmarks, coverage_by_folder, last_line, l
 
 RELEASE = ROOT / "build/release"
 TESTS = ROOT / "compat-tests"
-SYSTEM_PYTHON = "/usr/bin/python3"  # the interpreter that has python3-confluent-kafka
 PROGRAMS = {"BRAID_PROGRAM": str(RELEASE / "braid"), "BRAID_CLIENTS_WORK": str(RELEASE / "clients"),
             "BRAID_FAULTY_MACHINE": str(RELEASE / "compat-tests/harness/libfaulty_machine.so")}
 PROGRAMS_OF_SCRIPTS = {"crashes/kill_test.py": {"BRAID_STORE_LOAD": str(RELEASE / "compat-tests/crashes/store_load")},
@@ -95,7 +94,7 @@ def random_test(title: str, program: str, tests: str) -> Part:
 def script(title: str, path: str, *arguments: str, is_timed: bool = False, **environment: str) -> Part:
     """The long version of a test that starts processes. The files that it keeps after a failure are in build/logs."""
     variables = {"BRAID_FULL": "1", "BRAID_LOOPS": "3", "BRAID_LAYOUT": "commitlog", **PROGRAMS, **PROGRAMS_OF_SCRIPTS.get(path, {}), **environment}
-    return single(Job(title, [SYSTEM_PYTHON, "-B", str(TESTS / path), *arguments], variables, LOGS, alone=is_timed))
+    return single(Job(title, [sys.executable, "-B", str(TESTS / path), *arguments], variables, LOGS, alone=is_timed))
 
 
 def alone(title: str, path: str, *arguments: str, summary: Callable[[str], str] = last_line) -> Part:

@@ -1,5 +1,4 @@
 # The project's rules about its own code, as ordinary tests.
-find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 braid_script_test(tidy.layers COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/layers.py ${PROJECT_SOURCE_DIR})
 braid_script_test(tidy.style COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/style.py ${PROJECT_SOURCE_DIR})
 braid_script_test(tidy.schema_users COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/schema_users.py ${PROJECT_SOURCE_DIR})

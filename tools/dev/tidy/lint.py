@@ -27,7 +27,7 @@ from linters import exempt_files, python_tool
 from source_tree import files
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-CLANG_FORMAT = "clang-format-19"
+CLANG_FORMAT = "clang-format-22"
 CPU_SECONDS_PER_UNIT_MAX = 1200
 SECONDS_PER_UNIT_MAX = 5400  # it may share the processors with many tests
 HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864"}
@@ -177,6 +177,7 @@ def main():
     well_formed, format_text = format_findings(written)
     print(format_text, end="")
     command = [given.clang_tidy or python_tool("clang-tidy"), "--quiet", f"--config-file={ROOT}/.clang-tidy", *EXTRA, *(QUICK if given.quick else [])]
+    command += [f"--extra-arg=--gcc-install-dir={folder}" for folder in re.findall(r"BRAID_GCC_FOLDER:\w+=(.*)", (build / "CMakeCache.txt").read_text())]
     configuration = (ROOT / ".clang-tidy").read_text()
     with concurrent.futures.ThreadPoolExecutor(given.jobs) as pool:
         bad = report(pool.map(lambda unit: tidy_one(command, *unit, configuration, stamps), units), len(units))

@@ -18,8 +18,8 @@ TOOLS = ROOT / "build/tools"
 NOT_RUN = 77
 # Newer clang-tidy versions than Debian's skip system headers, which saves two thirds of the time.
 PYTHON_TOOLS = {"clang-tidy": "23.1.7", "ruff": "0.17.8", "mypy": "2.5.0"}
-NODE_TOOLS = ["eslint@9.9.1", "@eslint/js@9.9.1", "globals@15.9.0", "typescript@5.9.3", "@types/node@20.19.43"]
-TYPED_IMPORTS = {"mypy": ["pytest==9.2.0", "mkdocs==1.6.1", "markdown-it-py==3.0.0"]}  # libraries whose types a tool reads
+NODE_TOOLS = ["eslint@10.17.0", "@eslint/js@10.0.1", "globals@17.16.0", "typescript@7.1.2", "@types/node@26.6.13"]
+TYPED_IMPORTS = {"mypy": ["pytest==9.2.0", "mkdocs==1.6.1", "markdown-it-py==4.4.0"]}  # libraries whose types a tool reads
 NODE_SOURCES = "packaging/"  # the other scripts run in a browser
 # The rest of compat-tests is test code.
 TOOLING = ("compat-tests/braid_compat/", "compat-tests/partial_failures/", "compat-tests/side_by_side/")
@@ -87,7 +87,7 @@ def commands_of(name: str) -> list[list[str]]:
             return [[node_tool(name), "--config", f"{HERE}/eslint.config.cjs", *checked_files(".js", ".cjs")]]
         case "tsc":
             options = ["--noEmit", "--allowJs", "--checkJs", "--strict", "--skipLibCheck", "--target", "es2022"]
-            for_node = ["--module", "node16", "--typeRoots", f"{TOOLS}/node/node_modules/@types", "--types", "node"]
+            for_node = ["--module", "nodenext", "--typeRoots", f"{TOOLS}/node/node_modules/@types", "--types", "node"]
             return [[node_tool(name), *options, *(for_node if group[0].startswith(NODE_SOURCES) else []), *group]
                     for group in by_folder(source_files(".js") + source_files(".d.ts"))]
     sys.exit(__doc__)

@@ -28,7 +28,7 @@ def run(*command: object) -> str:
     return done.stdout.strip()
 
 
-def stop_server(server: "subprocess.Popen[bytes]") -> None:
+def stop_server(server: subprocess.Popen[bytes]) -> None:
     """The server exits by itself unless a process still uses the volume. That process then gets I/O errors."""
     try:
         if server.wait(SERVER_EXIT_SECONDS) != 0:

@@ -51,7 +51,7 @@ def missing_requirement(file_system: str = "ext4") -> str:
     return "" if SERVER.exists() else f"a volume needs {SERVER}, which is built with the tests if libfuse3-dev is installed"
 
 
-def announces_start(process: "subprocess.Popen[bytes]") -> bool:
+def announces_start(process: subprocess.Popen[bytes]) -> bool:
     """Whether the process prints a line before it exits or the time is up."""
     assert process.stdout
     poller = select.poll()

@@ -1,7 +1,5 @@
 """One broker process, with its port and its temporary directory."""
 
-from __future__ import annotations
-
 import atexit
 import json
 import os
@@ -14,7 +12,7 @@ import time
 import uuid
 import warnings
 from collections.abc import Iterable, Mapping
-from typing import IO, TypeVar
+from typing import IO, Self
 
 from braid_kafka.fault import Fault
 from braid_kafka.program import PACKAGE, PROGRAM, BrokerError, environment, require_program
@@ -25,8 +23,6 @@ PORT_MAX = 65535
 WAIT_SECONDS_MIN = 30
 WAIT_SECONDS_MAX = 86400  # the system's calls take no infinite timeout
 SETTINGS_ADVICE = 'settings must be a mapping, such as {"num.partitions": 3}; several topics go into one list'
-
-BrokerT = TypeVar("BrokerT", bound="Broker")
 
 
 def _read_line(pipe: IO[bytes] | None, seconds: float) -> bytes | None:
@@ -124,7 +120,7 @@ class Broker:
         self._reservation: _Reservation | None = None
         self._process: subprocess.Popen[bytes] | None = None
 
-    def __enter__(self: BrokerT) -> BrokerT:
+    def __enter__(self) -> Self:
         self.start()
         return self
 

@@ -1,12 +1,8 @@
 """A fault that a test has injected into its broker."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
-from typing import TypeVar
-
-FaultT = TypeVar("FaultT", bound="Fault")
+from typing import Self
 
 
 class Fault:
@@ -18,7 +14,7 @@ class Fault:
         self._is_down = is_down
         self._final_hits: int | None = None
 
-    def __enter__(self: FaultT) -> FaultT:
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *exception: object) -> None:

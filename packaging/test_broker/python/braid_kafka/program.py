@@ -1,7 +1,5 @@
 """The program `braid` in this package."""
 
-from __future__ import annotations
-
 import os
 import pathlib
 import platform

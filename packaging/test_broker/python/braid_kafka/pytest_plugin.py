@@ -1,7 +1,5 @@
 """The fixture `braid_broker`. pytest finds this module through the package's entry point."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Iterator, Mapping
 from typing import Any
