@@ -116,7 +116,7 @@ void ClusterMember::start(EventLoops& loops, std::function<void(bool)> set_servi
   replication_.on_clock([this](BrokerId peer, const StreamClock& report) {
     clock_.receive(parts_.lane.ages(), *parts_.metadata.image()->cluster, peer, report);
   });
-  const auto next_stream_loop = [&loops, count = std::size_t{0}]() mutable -> asio::io_context& {
+  const auto next_stream_loop = [&loops, count = std::size_t{0}] mutable -> asio::io_context& {
     return loops[ThreadPlan::other_loop(count++, loops.size())];
   };
   replication_.start(service_.epoch(), next_stream_loop,

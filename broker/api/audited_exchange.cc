@@ -84,7 +84,7 @@ void AuditedExchange::complete(ReplySlot slot, Completion completion) {
   const Reply* const reply = std::get_if<Reply>(&completion);
   const bool is_large = std::max(body_.size(), reply != nullptr ? reply->frame.size() : 0) > kAuditedOnLoopBytesMax;
   const bool needs_worker = is_large && needs_record(reply);
-  auto record_and_respond = [this, self = shared_from_this(), slot, result = std::move(completion)]() mutable {
+  auto record_and_respond = [this, self = shared_from_this(), slot, result = std::move(completion)] mutable {
     const Refusal* const refusal = std::get_if<Refusal>(&result);
     finish(std::get_if<Reply>(&result), refusal != nullptr ? refusal->reason : std::string_view());
     ReplyPromise(connection_, slot).complete(std::move(result));

@@ -55,7 +55,7 @@ AclResults change_acls(Cluster& cluster, std::span<const AclBinding> acls, doubl
   while (all.size() < acls.size()) {
     const auto some = acls.subspan(all.size(), std::min(kAclsPerRequest, acls.size() - all.size()));
     const Deadline deadline(timeout_seconds);
-    const Outcome<AclResults> sent = cluster.retry(deadline, [&]() -> Outcome<AclResults> {
+    const Outcome<AclResults> sent = cluster.retry(deadline, [&] -> Outcome<AclResults> {
       TRY(AclResults results, send_some(cluster, some, deadline));
       if (results.size() != some.size()) return Failure{"the response does not have a result for each ACL"};
       for (const Outcome<>& result : results)
@@ -70,7 +70,7 @@ AclResults change_acls(Cluster& cluster, std::span<const AclBinding> acls, doubl
 
 Outcome<> send_scram_change(Cluster& cluster, const std::string& action,
                             const protocol::AlterUserScramCredentialsRequest& request, const Deadline& deadline) {
-  return cluster.retry(deadline, [&]() -> Outcome<> {
+  return cluster.retry(deadline, [&] -> Outcome<> {
     TRY(const auto response, send_change<protocol::AlterUserScramCredentialsResponse>(cluster, request, deadline));
     return require_one_changed(action, response.results);
   });
@@ -97,7 +97,7 @@ Outcome<> alter_quotas(Cluster& cluster, const QuotaOwner& owner, const QuotaEdi
   for (const auto& [key, limit] : edits) operations.push_back({key, limit.value_or(0), !limit.has_value()});
   const Request::EntryData entry{entity, operations};
   const Request request{.entries = {&entry, 1}, .validate_only = validate_only};
-  return cluster.retry(deadline, [&]() -> Outcome<> {
+  return cluster.retry(deadline, [&] -> Outcome<> {
     TRY(const auto response, send_change<protocol::AlterClientQuotasResponse>(cluster, request, deadline));
     return require_one_changed("change the quota", response.entries);
   });

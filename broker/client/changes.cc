@@ -28,7 +28,7 @@ Outcome<> await_on_brokers(Cluster& cluster, const std::function<Outcome<bool>(C
                            const Deadline& deadline, std::optional<std::int32_t> only_broker) {
   const std::vector<std::int32_t> ids = only_broker ? std::vector{*only_broker} : cluster.live_brokers();
   for (const std::int32_t id : ids) {
-    const auto is_settled = [&]() -> Outcome<bool> {
+    const auto is_settled = [&] -> Outcome<bool> {
       const auto broker = cluster.broker(id, deadline.within(kMetadataSecondsMax));
       if (broker.has_error()) return true;
       const Outcome<bool> shown = has_change(**broker);

@@ -84,7 +84,7 @@ Outcome<> Cluster::require_reachable_broker(const Deadline& deadline) {
 
 Outcome<> Cluster::repeat(const Deadline& deadline, const std::function<Outcome<>()>& attempt) {
   std::optional<Failure> failure;
-  Outcome<> ended = deadline.poll("the cluster", [&]() -> Outcome<bool> {
+  Outcome<> ended = deadline.poll("the cluster", [&] -> Outcome<bool> {
     const Outcome<> outcome = attempt();
     if (outcome.has_value()) {
       failure.reset();

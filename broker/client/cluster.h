@@ -49,7 +49,7 @@ class Cluster {
   template <class Attempt>
   std::invoke_result_t<Attempt> retry(const Deadline& deadline, const Attempt& attempt) {
     std::optional<std::invoke_result_t<Attempt>> last;
-    TRY_DO(repeat(deadline, [&]() -> Outcome<> {
+    TRY_DO(repeat(deadline, [&] -> Outcome<> {
       if (last.emplace(attempt()).has_error()) return last->error();
       return {};
     }));
@@ -64,7 +64,7 @@ class Cluster {
     const std::set<std::string> distinct(names.begin(), names.end());
     std::vector<std::string> left(distinct.begin(), distinct.end());
     if (left.empty()) return results;
-    const Outcome<> ended = repeat(deadline, [&]() -> Outcome<> {
+    const Outcome<> ended = repeat(deadline, [&] -> Outcome<> {
       ResultsByName<T> round;
       const Outcome<> attempted = attempt(Names(left), round);
       complete_results(left, attempted, round);

@@ -76,7 +76,7 @@ Outcome<std::vector<Outcome<ConfigValues>>> describe_configs_on(Connection& brok
 Outcome<ConfigValues> describe_configs(Cluster& cluster, ConfigResourceType type, const std::string& name,
                                        const Deadline& deadline) {
   const std::optional<std::int32_t> id = config_broker_of(type, name);
-  return cluster.retry(deadline, [&]() -> Outcome<ConfigValues> {
+  return cluster.retry(deadline, [&] -> Outcome<ConfigValues> {
     TRY(Connection* const live, cluster.any_broker(deadline));
     TRY(Connection* const owner, id ? cluster.broker(*id, deadline) : Outcome<Connection*>(live));
     TRY(auto described, describe_configs_on(*owner, type, {&name, 1}, deadline));

@@ -181,7 +181,7 @@ Outcome<> Connection::exchange_all(std::vector<PreparedRequest> requests,
     return {};
   };
   // A broker stops reading while its responses are not read, so this does both at once.
-  const auto proceed = [&]() -> Outcome<> {
+  const auto proceed = [&] -> Outcome<> {
     TRY_DO(wait(static_cast<short>(unsent.empty() ? POLLIN : POLLIN | POLLOUT), deadline));
     if (!unsent.empty()) {
       const auto count = channel_.try_write({&unsent, 1});

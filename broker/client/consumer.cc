@@ -9,7 +9,7 @@ namespace braid::client {
 using protocol::ErrorCode;
 
 Outcome<> Consumer::poll(const Deadline& deadline, std::int32_t wait_ms_max) {
-  return cluster_.retry(deadline, [&]() -> Outcome<> {
+  return cluster_.retry(deadline, [&] -> Outcome<> {
     TRY_DO(refresh_topic(deadline));
     const PartitionOffsets before = options_.positions;
     if (options_.seek) seek();

@@ -45,7 +45,7 @@ template <class T, class Call>
 void call_coordinators(Cluster& cluster, Names groups, ResultsByName<T>& results, const Deadline& deadline,
                        const Call& call) {
   for (const CoordinatorBatch& batch : batch_by_coordinator(cluster, groups, deadline)) {
-    const auto connect_and_call = [&]() -> Outcome<> {
+    const auto connect_and_call = [&] -> Outcome<> {
       if (batch.coordinator.has_error()) return batch.coordinator.error();
       TRY(Connection* const coordinator, cluster.connection_to(*batch.coordinator, deadline));
       TRY_DO(call(*coordinator, Names(batch.groups)));

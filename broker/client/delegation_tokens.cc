@@ -33,7 +33,7 @@ std::string principal_text(std::string_view type, std::string_view name) {
 template <class Response, class Request>
 Outcome<Response> send_token_change(Cluster& cluster, const std::string& action, const Request& request,
                                     const Deadline& deadline) {
-  return cluster.retry(deadline, [&]() -> Outcome<Response> {
+  return cluster.retry(deadline, [&] -> Outcome<Response> {
     TRY(const Response response, send_change<Response>(cluster, request, deadline));
     TRY_DO(require_changed(action, response.error_code, explain_token_error(response.error_code)));
     return response;

@@ -71,7 +71,7 @@ PartitionResults delete_records(Cluster& cluster, const std::string& topic, cons
     for (const std::int32_t partition : led) some[partition] = offsets.at(partition);
     return delete_records_on(*leader, topic, some, results, deadline);
   };
-  Outcome<> ended = cluster.retry(deadline, [&]() -> Outcome<> {
+  Outcome<> ended = cluster.retry(deadline, [&] -> Outcome<> {
     TRY(const TopicMetadata metadata, cluster.topic(topic, IfMissing::kFail, deadline));
     Outcome<> attempt;
     for (const auto& [id, led] : metadata.by_leader(unsettled())) {
@@ -100,7 +100,7 @@ std::map<std::string, PartitionResults> delete_committed_offsets(Cluster& cluste
   const Request request{group, topics};
   const std::string action = "delete the offsets of group " + group;
   std::map<std::string, PartitionResults> results;
-  const Outcome<> ended = cluster.retry(deadline, [&]() -> Outcome<> {
+  const Outcome<> ended = cluster.retry(deadline, [&] -> Outcome<> {
     TRY(Connection* const coordinator, cluster.coordinator(KeyType::kGroup, group, deadline));
     TRY(const auto response,
         coordinator->call<protocol::OffsetDeleteResponse>(request, deadline.within(kRequestSecondsMax)));

@@ -42,7 +42,7 @@ Outcome<std::vector<GroupSummary>> list_groups_of(Cluster& cluster, std::int32_t
 }
 
 Outcome<std::vector<GroupSummary>> list_groups(Cluster& cluster, const Deadline& deadline) {
-  return cluster.retry(deadline, [&]() -> Outcome<std::vector<GroupSummary>> {
+  return cluster.retry(deadline, [&] -> Outcome<std::vector<GroupSummary>> {
     TRY_DO(cluster.any_broker(deadline));
     std::vector<GroupSummary> groups;
     for (const std::int32_t id : cluster.live_brokers()) {
@@ -65,7 +65,7 @@ Outcome<> require_inactive(Cluster& cluster, const std::string& group, const Dea
 Outcome<GroupOffsets> committed_offsets(Cluster& cluster, const std::string& group, const Deadline& deadline) {
   const protocol::OffsetFetchRequest request{.group_id = group, .topics = std::nullopt};
   const std::string action = "fetch the offsets of group " + group;
-  return cluster.retry(deadline, [&]() -> Outcome<GroupOffsets> {
+  return cluster.retry(deadline, [&] -> Outcome<GroupOffsets> {
     TRY(const auto response, call_coordinator<protocol::OffsetFetchResponse>(cluster, group, request, deadline));
     TRY_DO(require_no_error(action, response.error_code));
     GroupOffsets offsets;
@@ -100,7 +100,7 @@ Outcome<> commit_offsets(Cluster& cluster, const std::string& group, std::span<c
   topics.reserve(partitions.size());
   for (const auto& [topic, listed] : partitions) topics.push_back({.name = topic, .partitions = listed});
   const Request request{.group_id = group, .topics = topics};
-  return cluster.retry(deadline, [&]() -> Outcome<> {
+  return cluster.retry(deadline, [&] -> Outcome<> {
     TRY(const auto response, call_coordinator<protocol::OffsetCommitResponse>(cluster, group, request, deadline));
     for (const auto& topic : response.topics) {
       for (const auto& partition : topic.partitions) {

@@ -32,7 +32,7 @@ Outcome<> Producer::start(const Deadline& deadline) {
 
 Outcome<> Producer::find_topic(const Deadline& deadline) {
   const Deadline creation(std::min(kAutoCreateSecondsMax, deadline.seconds_left() / 2));
-  return cluster_.retry(deadline, [&]() -> Outcome<> {
+  return cluster_.retry(deadline, [&] -> Outcome<> {
     Outcome<TopicMetadata> found = cluster_.topic(options_.topic, IfMissing::kCreate, deadline);
     if (found.has_error() && found.error().code == ErrorCode::kUnknownTopicOrPartition && creation.seconds_left() <= 0)
       return Failure{found.error().message + ", and the broker did not create it"};

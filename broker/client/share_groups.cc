@@ -32,7 +32,7 @@ Outcome<> alter_share_offsets(Cluster& cluster, const std::string& group, const 
   }
   const Request request{group, topics};
   const std::string action = "set the offsets of group " + group;
-  return cluster.retry(deadline, [&]() -> Outcome<> {
+  return cluster.retry(deadline, [&] -> Outcome<> {
     TRY(Connection* const coordinator, cluster.coordinator(KeyType::kGroup, group, deadline));
     TRY(const auto response,
         coordinator->call<protocol::AlterShareGroupOffsetsResponse>(request, deadline.within(kRequestSecondsMax)));

@@ -149,7 +149,7 @@ Outcome<> write_abort_marker(Connection& leader, const OpenTransaction& transact
 Outcome<std::vector<TransactionDescription>> list_transactions(Cluster& cluster,
                                                                std::span<const std::int64_t> producer_ids,
                                                                const Deadline& deadline) {
-  return cluster.retry(deadline, [&]() -> Outcome<std::vector<TransactionDescription>> {
+  return cluster.retry(deadline, [&] -> Outcome<std::vector<TransactionDescription>> {
     TRY_DO(require_transaction_coordinators(cluster, deadline));
     std::vector<TransactionDescription> found;
     for (const std::int32_t id : cluster.live_brokers()) {
@@ -166,7 +166,7 @@ Outcome<std::vector<TransactionDescription>> list_transactions(Cluster& cluster,
 Outcome<std::optional<TransactionDescription>> describe_transaction(Cluster& cluster, const std::string& id,
                                                                     const Deadline& deadline) {
   using MaybeTransaction = std::optional<TransactionDescription>;
-  return cluster.retry(deadline, [&]() -> Outcome<MaybeTransaction> {
+  return cluster.retry(deadline, [&] -> Outcome<MaybeTransaction> {
     TRY(Connection* const coordinator, cluster.coordinator(KeyType::kTransaction, id, deadline));
     std::vector<TransactionDescription> found;
     TRY_DO(describe_transactions_on(*coordinator, {&id, 1}, found, deadline));
@@ -177,7 +177,7 @@ Outcome<std::optional<TransactionDescription>> describe_transaction(Cluster& clu
 Outcome<bool> hides_transactional_ids(Cluster& cluster, const Deadline& deadline) {
   const std::string_view unused = "~braid-rights-check";
   const protocol::DescribeTransactionsRequest request{.transactional_ids = {&unused, 1}};
-  return cluster.retry(deadline, [&]() -> Outcome<bool> {
+  return cluster.retry(deadline, [&] -> Outcome<bool> {
     TRY(Connection* const live, cluster.any_broker(deadline));
     TRY(const auto response,
         live->call<protocol::DescribeTransactionsResponse>(request, deadline.within(kRequestSecondsMax)));
@@ -192,7 +192,7 @@ Outcome<> fence_producer(Cluster& cluster, const TransactionDescription& transac
   const protocol::InitProducerIdRequest request{
       .transactional_id = transaction.id,
       .transaction_timeout_ms = std::clamp(transaction.timeout_ms, 1, kTimeoutMsMax)};
-  return cluster.retry(deadline, [&]() -> Outcome<> {
+  return cluster.retry(deadline, [&] -> Outcome<> {
     TRY(Connection* const coordinator, cluster.coordinator(KeyType::kTransaction, transaction.id, deadline));
     TRY(const auto response,
         coordinator->call<protocol::InitProducerIdResponse>(request, deadline.within(kRequestSecondsMax)));
@@ -209,7 +209,7 @@ Outcome<OpenTransactions> find_open_transactions(Cluster& cluster, const TopicPa
 Outcome<bool> abort_in_partition(Cluster& cluster, const OpenTransaction& transaction, const Deadline& deadline) {
   const protocol::DescribeProducersRequest::TopicRequest wanted{transaction.topic, {&transaction.partition, 1}};
   bool is_sent = false;
-  TRY_DO(cluster.retry(deadline, [&]() -> Outcome<> {
+  TRY_DO(cluster.retry(deadline, [&] -> Outcome<> {
     TRY(const TopicMetadata topic, cluster.topic(transaction.topic, IfMissing::kFail, deadline));
     const std::int32_t id = topic.by_leader(wanted.partition_indexes).begin()->first;
     if (id == kNoLeader) return topic.no_leader(transaction.partition);

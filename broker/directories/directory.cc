@@ -25,7 +25,7 @@ constexpr const char* kUnwritableProblem = "the disk accepts no writes";
 /// A directory without space opens, but fails again at once, which would use up its openings. It blocks.
 bool is_still_without_space(storage::FileSystem& files) {
   constexpr std::uint64_t kProbeBytes = std::uint64_t{1} << 20;
-  const auto allocate = [&files]() -> protocol::Result<void> {
+  const auto allocate = [&files] -> protocol::Result<void> {
     TRY(const auto file, files.open("space-probe", {.mode = storage::OpenMode::kCreate}));
     TRY_DO(files.remove_file("space-probe"));
     return storage::occupy_space(*file, kProbeBytes);

@@ -37,7 +37,7 @@ asio::awaitable<std::string> LocalBackend::open(std::string cluster_id_if_new) {
 
 asio::awaitable<protocol::Result<void>> LocalBackend::commit(DecideMetadata decide) {
   std::optional<storage::LogPosition> end;
-  const auto append = [&]() -> boost::system::error_code {
+  const auto append = [&] -> boost::system::error_code {
     const MetadataDecision decision = decide();
     if (decision.empty()) return {};
     TRY(end, applied_.append(decision));

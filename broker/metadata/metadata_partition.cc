@@ -85,7 +85,7 @@ Result<LogPosition> MetadataPartition::append(Records records, storage::Purpose 
 
 asio::awaitable<Result<void>> MetadataPartition::write(Records records) {
   LogPosition end;
-  const auto append_rest = [&]() -> boost::system::error_code {
+  const auto append_rest = [&] -> boost::system::error_code {
     while (!records.empty()) {
       const Records batch = first_batch(records);
       TRY(end, append(batch, storage::Purpose::kEssential));

@@ -200,7 +200,7 @@ class ConnectionTest : public testing::Test {
   boost::asio::io_context loop_;
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> has_work_{loop_.get_executor()};
   const std::shared_ptr<SpillThread> spill_ =
-      std::make_shared<SpillThread>([this]() -> protocol::Result<std::unique_ptr<storage::FileSystem>> {
+      std::make_shared<SpillThread>([this] -> protocol::Result<std::unique_ptr<storage::FileSystem>> {
         return std::make_unique<storage::PassingFileSystem>(disk_);
       });
   StalledResponses stalled_{loop_, clock_, budget_, spill_};

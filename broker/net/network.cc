@@ -88,7 +88,7 @@ std::string Network::open(Node& node, BrokerFacts& facts) {
                                    (is_set("inter.broker.listener.name") || is_set("security.inter.broker.protocol"));
   reserve_descriptors(node, has_broker_listener);
   const Listener::Target target{
-      .next_loop = [this]() -> asio::io_context& {
+      .next_loop = [this] -> asio::io_context& {
         return loops_[ThreadPlan::connection_loop(next_loop_++, loops_.size())];
       },
       .hand_over = std::bind_front(&Network::hand_over, this),
@@ -140,7 +140,7 @@ void Network::hand_over(asio::io_context& loop, asio::ip::tcp::socket socket, Pe
   if (!serving_) return connection_closed(peer);
   std::size_t index = 0;
   while (&loops_[index] != &loop) ++index;
-  post_to(loop, [&set = *sets_[index], moved = std::move(socket), from = std::move(peer)]() mutable {
+  post_to(loop, [&set = *sets_[index], moved = std::move(socket), from = std::move(peer)] mutable {
     set.add(std::move(moved), std::move(from));
   });
 }

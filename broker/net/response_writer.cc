@@ -182,7 +182,7 @@ void ResponseWriter::load_spilled() {
   std::copy_n(spilled_->blocks.begin(), next.size(), next.begin());
   spilled_->load_count = std::min(2 * spilled_->load_count, kSpillLoadedBlocksMax);
   context_.stalled.spill().run([&loop = context_.loop, blocks = std::move(next), done](SpillFile& file) {
-    post_to(loop, [done, loaded = file.read(blocks)]() mutable { done(std::move(loaded)); });
+    post_to(loop, [done, loaded = file.read(blocks)] mutable { done(std::move(loaded)); });
   });
 }
 

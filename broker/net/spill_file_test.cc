@@ -31,7 +31,7 @@ class SpillFileTest : public testing::Test {
 
   storage::MemoryFileSystem disk_;
   int opened_count_ = 0;
-  SpillFile file_{[this]() -> protocol::Result<std::unique_ptr<storage::FileSystem>> {
+  SpillFile file_{[this] -> protocol::Result<std::unique_ptr<storage::FileSystem>> {
     ++opened_count_;
     return std::make_unique<storage::PassingFileSystem>(disk_);
   }};

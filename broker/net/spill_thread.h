@@ -20,7 +20,7 @@ class SpillThread {
   template <class Work>
   void run(Work work) {
     std::call_once(started_, [this] { thread_.emplace(1); });
-    thread_->run([this, job = std::move(work)]() mutable { job(file_); });
+    thread_->run([this, job = std::move(work)] mutable { job(file_); });
   }
 
   /// Frees the blocks. Only the first of a series of errors is logged.

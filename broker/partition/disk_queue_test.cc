@@ -32,7 +32,7 @@ class DiskQueueTest : public testing::Test {
   void hang(const std::string& name, Kind kind) {
     std::promise<void> running;
     const std::future<void> started = running.get_future();
-    submit(name, kind, [this, signal = std::move(running)]() mutable {
+    submit(name, kind, [this, signal = std::move(running)] mutable {
       signal.set_value();
       released_.wait();
     });

@@ -195,7 +195,7 @@ asio::awaitable<Result<Stream>> Peers::open_stream(HostPort address, millisecond
 
 Result<void> Peers::hand_over(Stream stream) {
   TRY_DO(stream.move_to(loop_));
-  post_to(loop_, [this, moved = std::move(stream)]() mutable { stream_handler_(std::move(moved)); });
+  post_to(loop_, [this, moved = std::move(stream)] mutable { stream_handler_(std::move(moved)); });
   return protocol::ok();
 }
 

@@ -40,7 +40,7 @@ class ClientExecutor {
     asio::io_context& loop = scheduler_->get_io_context();
     if (kMayBlock && loop.get_executor().running_in_this_thread())
       return scheduler_->resume(account_, std::move(function));
-    post_to(loop, [scheduler = scheduler_, account = account_, step = std::move(function)]() mutable {
+    post_to(loop, [scheduler = scheduler_, account = account_, step = std::move(function)] mutable {
       scheduler->resume(std::move(account), std::move(step));
     });
   }
@@ -58,7 +58,7 @@ void start_client_task(ClientScheduler& scheduler, asio::awaitable<void> task, J
 }
 
 void start_in_turn(ClientScheduler& scheduler, const SharedAccount& account, asio::awaitable<void> task, Job done) {
-  scheduler.run(account, [&scheduler, moved = std::move(task), ended = std::move(done)]() mutable {
+  scheduler.run(account, [&scheduler, moved = std::move(task), ended = std::move(done)] mutable {
     start_client_task(scheduler, std::move(moved), std::move(ended));
   });
 }
@@ -68,7 +68,7 @@ void start_in_turn(ClientScheduler& scheduler, const SharedAccount& account, asi
 void ClientScheduler::enqueue(SharedAccount account, Job job) {
   const FairQueue::Sender sender = account->sender();
   const Duration expected_cost = account->expected_cost();
-  waiting_.push(sender, expected_cost, [this, owner = std::move(account), work = std::move(job)]() mutable {
+  waiting_.push(sender, expected_cost, [this, owner = std::move(account), work = std::move(job)] mutable {
     const WorkScope scope(*this, owner);
     work();
   });
@@ -80,7 +80,7 @@ void ClientScheduler::resume(SharedAccount account, Job job) {
     const WorkScope scope(*this, std::move(account));
     return job();
   }
-  started_.emplace_back([this, owner = std::move(account), work = std::move(job)]() mutable {
+  started_.emplace_back([this, owner = std::move(account), work = std::move(job)] mutable {
     const WorkScope scope(*this, owner);
     work();
   });
@@ -137,7 +137,7 @@ void spawn_for_client(asio::io_context& loop, asio::awaitable<void> task, Job do
   ClientScheduler& scheduler = ClientScheduler::of(loop);
   if (loop.get_executor().running_in_this_thread())
     return start_client_task(scheduler, std::move(task), std::move(done));  // this is the client's turn
-  post_to(loop, [&scheduler, account = current, moved = std::move(task), ended = std::move(done)]() mutable {
+  post_to(loop, [&scheduler, account = current, moved = std::move(task), ended = std::move(done)] mutable {
     start_in_turn(scheduler, account, std::move(moved), std::move(ended));
   });
 }

@@ -74,7 +74,7 @@ class ClientScheduler final : public boost::asio::io_context::service {
 template <class Function>
 void post_for_client(boost::asio::io_context& loop, Function job) {
   Mailbox::of(loop).post([&scheduler = ClientScheduler::of(loop), account = WorkScope::current_account(),
-                          work = std::move(job)]() mutable { scheduler.run(account, std::move(work)); });
+                          work = std::move(job)] mutable { scheduler.run(account, std::move(work)); });
 }
 /// Starts `task` in its turn. Each of its steps is client work.
 void spawn_for_client(boost::asio::io_context& loop, boost::asio::awaitable<void> task);

@@ -25,7 +25,7 @@ class WorkerQueue final : public boost::asio::execution_context::service {
   void push(const SharedAccount& account, Job job) {
     const std::lock_guard lock(mutex_);
     if (account == nullptr) return own_.push_back(std::move(job));
-    clients_.push(account->sender(), account->expected_cost(), [account, work = std::move(job)]() mutable {
+    clients_.push(account->sender(), account->expected_cost(), [account, work = std::move(job)] mutable {
       const WorkScope scope(account);
       work();
     });

@@ -16,7 +16,7 @@ namespace {
 protocol::NewRecord record_for_delivery(protocol::ByteView encoded, protocol::WallTime now,
                                         std::vector<protocol::RecordHeader>& headers) {
   protocol::Reader in(encoded);
-  const auto nullable = [&]() -> std::optional<protocol::ByteView> {
+  const auto nullable = [&] -> std::optional<protocol::ByteView> {
     const std::int32_t size_bytes = in.varint();
     if (size_bytes < 0) return std::nullopt;
     return in.bytes(static_cast<std::size_t>(size_bytes));

@@ -42,7 +42,7 @@ std::int64_t TimerIndex::open(const ScheduleProgress& progress,
   reset();
   if (!can_spill()) return progress.floor;
   const protocol::Result<TimerCheckpoint> saved = TimerCheckpoint::read(directory_);
-  const auto load = [&]() -> protocol::Result<void> {
+  const auto load = [&] -> protocol::Result<void> {
     for (const TimerRun::Summary& summary : saved->runs) {
       TRY(TimerRun run, TimerRun::open(directory_, summary));
       while (run.remaining() > 0 && progress.covers(run.head().key)) TRY_DO(run.advance(directory_));

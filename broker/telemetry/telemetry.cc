@@ -107,7 +107,7 @@ ClientSubscription Telemetry::select(const TelemetryClient& client) {
 
 void Telemetry::after_change() {
   if (auto retired = table_.take_retired(); !retired.empty())
-    workers_.run([values = std::move(retired)]() mutable { values.clear(); });
+    workers_.run([values = std::move(retired)] mutable { values.clear(); });
   if (is_timer_set_ || table_.statistics().instances == 0) return;
   is_timer_set_ = true;
   expiry_timer_.expires_after(kClientExpiryCheckInterval);

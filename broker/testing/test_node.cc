@@ -130,7 +130,7 @@ Completion TestNode::exchange(protocol::Bytes frame) {
 std::uint64_t TestNode::send(protocol::Bytes frame) {
   // As in a connection, the answer may come before dispatch() returns. The loop is not running: the job is its own.
   const ReplySlot slot{next_slot_++};
-  boost::asio::post(loop_, [this, slot, moved = std::move(frame)]() mutable {
+  boost::asio::post(loop_, [this, slot, moved = std::move(frame)] mutable {
     Answer answered = dispatcher_.dispatch({client_, address_, slot}, moved);
     std::visit(
         [&]<class Kind>(Kind& kind) {

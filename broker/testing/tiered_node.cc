@@ -179,7 +179,7 @@ bool TieredNode::saves_topics() {
 }
 
 void TieredNode::idle() {
-  const auto rounds = [this]() -> std::int64_t {
+  const auto rounds = [this] -> std::int64_t {
     const LogCleaner* const cleaner = node().parts().directories.all().front().cleaner();
     return cleaner == nullptr ? 0 : static_cast<std::int64_t>(cleaner->status()->counters.rounds);
   };

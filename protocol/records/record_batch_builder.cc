@@ -94,7 +94,7 @@ Result<void> RecordBatchBuilder::finish(Compressor& compressor, Bytes& out, std:
   const std::size_t begin = out.size();
   if (begin > out_bytes_max || out_bytes_max - begin < kBatchHeaderBytes) return make_error_code(Errc::too_large);
   out.resize(begin + kBatchHeaderBytes);
-  const auto packed = [&]() -> Result<void> {
+  const auto packed = [&] -> Result<void> {
     const int level = properties_.level.value_or(level_range(properties_.codec).ordinary);
     compressor.start(properties_.codec, level, out, out_bytes_max, content_.size());
     TRY_DO(compressor.write(content_));

@@ -48,7 +48,7 @@ void Cleaner::run() {
 
 Result<void> Cleaner::tick() {
   std::int64_t check_at_ms = 0;
-  const auto check = [&]() -> Result<void> {
+  const auto check = [&] -> Result<void> {
     const std::int64_t began_ms = uptime_ms();
     TRY_DO(run_round_if_due());
     const std::int64_t share_ms = std::min(kJobTimePerRoundTime * (uptime_ms() - began_ms), kJobTimeMsMax);

@@ -133,7 +133,7 @@ Result<void> Rebuild::build(const Identity& identity, const CheckpointHeader& be
   Replay replay(scan, geometry, 2 * identity.unsynced_bytes_max, state, report, before.position);
   const LogPosition first = existing.empty() ? LogPosition{0} : *existing.begin();
   LogPosition flushed = first;
-  replay.after_each([&]() -> Result<void> {
+  replay.after_each([&] -> Result<void> {
     // 64 MiB of log: its units take 16 MiB and less.
     if (replay.end().value - flushed.value < options_.checkpoint_interval_bytes / 4) return protocol::ok();
     flushed = replay.end();

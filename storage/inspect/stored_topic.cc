@@ -89,7 +89,7 @@ Result<std::vector<ReadablePartition>> open_recovered_topic(FileSystem& shard, s
     if (view.name != name) continue;
     const auto read = [=](const ReadRequest& request) {
       OfflineStore store(snapshot->store());
-      return store.retry([&]() -> Result<ReadBatches> {
+      return store.retry([&] -> Result<ReadBatches> {
         TRY(const ReadPlan plan, store->plan_read(id, request));
         return store->read(plan);
       });

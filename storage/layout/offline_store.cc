@@ -21,7 +21,7 @@ Result<Step> OfflineStore::work() {
 }
 
 Result<ReadBatches> OfflineStore::read(PartitionId partition, Offset from, std::size_t bytes_max) {
-  auto batches = retry([&]() -> Result<ReadBatches> {
+  auto batches = retry([&] -> Result<ReadBatches> {
     TRY(const ReadPlan plan, store_.plan_read(partition, {from, store_.view(partition).end, bytes_max}));
     return store_.read(plan);
   });

@@ -31,7 +31,7 @@ Result<std::unique_ptr<PartitionStore>> PartitionStore::open(FileSystem& files, 
     return recover_partitions(store->cache_, store->catalog_, store->pool_, options, report);
   };
   auto outcome = recover();
-  const auto recover_again = [&]() -> Result<void> {
+  const auto recover_again = [&] -> Result<void> {
     report.errors.clear();
     outcome = recover();
     if (outcome.has_error()) return outcome.error();
@@ -107,7 +107,7 @@ std::unique_ptr<StoreChore> PartitionStore::choose_task(protocol::Instant now) {
     return task;
   if (now < space_check_at_ && (deletion_blocked_ || !catalog_writer_.has_obsolete())) return nullptr;
   space_check_at_ = now + kSpaceCheckInterval;
-  auto task = std::make_unique<FunctionChore>([this]() -> Result<void> {
+  auto task = std::make_unique<FunctionChore>([this] -> Result<void> {
     TRY_DO(catalog_writer_.delete_obsolete());
     return budget_.measure();
   });

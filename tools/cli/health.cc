@@ -119,7 +119,7 @@ HealthAnswer await_health(const HealthCheck& check_once, const HealthOptions& op
   const client::Deadline deadline(options.wait_seconds);
   HealthAnswer answer;
   double noted_at = client::seconds_now();
-  const Outcome<> ended = deadline.poll("the broker", [&]() -> Outcome<bool> {
+  const Outcome<> ended = deadline.poll("the broker", [&] -> Outcome<bool> {
     answer = check_once(timeout);
     if (!answer.reason.empty() && client::seconds_now() > noted_at + kHealthProgressSeconds) {
       noted_at = client::seconds_now();

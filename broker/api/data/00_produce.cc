@@ -57,14 +57,14 @@ boost::asio::awaitable<void> verify_and_append(std::unique_ptr<ProduceRun> run, 
 /// Any thread. The job is posted like those of the connection's earlier requests, so it cannot overtake them.
 void post_verify_and_append(std::unique_ptr<ProduceRun> run, EffectNotice notice) {
   boost::asio::io_context& lane = run->node().lane.loop();
-  post_for_client(lane, [&lane, validated = std::move(run), effect = std::move(notice)]() mutable {
+  post_for_client(lane, [&lane, validated = std::move(run), effect = std::move(notice)] mutable {
     spawn_for_client(lane, verify_and_append(std::move(validated), std::move(effect)));
   });
 }
 
 void validate_on_worker(const RequestContext& context, std::unique_ptr<ProduceRun> run) {
   context.node.workers.run([unvalidated = std::move(run), permissions = context.client.permissions,
-                            notice = EffectNotice(context.address, context.slot)]() mutable {
+                            notice = EffectNotice(context.address, context.slot)] mutable {
     thread_local LoopTools tools;
     if (unvalidated->validate(tools, permissions)) post_verify_and_append(std::move(unvalidated), std::move(notice));
   });
@@ -86,7 +86,7 @@ Later start_produce(const RequestContext& context, std::unique_ptr<ProduceRun> r
     post_verify_and_append(std::move(run), EffectNotice(context.address, context.slot));
   } else if (!context.node.lane.here()) {
     run->take_frame(context);
-    post_for_client(context.node.lane.loop(), [moved = std::move(run)]() mutable { append_or_wait(std::move(moved)); });
+    post_for_client(context.node.lane.loop(), [moved = std::move(run)] mutable { append_or_wait(std::move(moved)); });
   } else if (!try_append(*run)) {  // On the lane's own loop, batches are appended straight from the receive buffer.
     run->take_frame(context);
     context.node.stores.await_room(std::move(run));

@@ -90,7 +90,7 @@ boost::asio::awaitable<Cut> cut(Node& node, const TopicImage* topic, const Asked
   }
   Offset start{asked.offset};
   ErrorCode refusal = ErrorCode::kNone;
-  const auto trim = [&]() -> boost::system::error_code {
+  const auto trim = [&] -> boost::system::error_code {
     TRY(Partition* const partition, find_replica(node.registry, topic, asked.partition_index));
     if (start.value == kHighWatermark) start = partition->high_watermark();
     refusal = deletion_error(*topic, *partition, start);

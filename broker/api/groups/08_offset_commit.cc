@@ -178,7 +178,7 @@ protocol::Result<Answer> answer_offset_commit(RequestContext& context) {
   if (node.lane.here()) {
     offset_commit_api::commit_or_queue(node, std::move(kept));
   } else {
-    post_for_client(node.lane.loop(), [&node, moved = std::move(kept)]() mutable {
+    post_for_client(node.lane.loop(), [&node, moved = std::move(kept)] mutable {
       offset_commit_api::commit_or_queue(node, std::move(moved));
     });
   }

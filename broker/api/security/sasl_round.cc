@@ -19,7 +19,7 @@ void authenticate_on_worker(SaslSession& session, std::string_view message, Repl
     sink->complete(slot, response ? respond(*response) : Completion(NoReply{}));
   };
   // The session owns the round, so the queue keeps neither the message nor the work of a connection that has closed.
-  session.workers().run([&loop, weak = session.begin_round(message), done = std::move(finish)]() mutable {
+  session.workers().run([&loop, weak = session.begin_round(message), done = std::move(finish)] mutable {
     if (const std::shared_ptr<SaslRound> round = weak.lock()) round->run();
     post_to(loop, std::move(done));
   });

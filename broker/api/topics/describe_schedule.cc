@@ -53,7 +53,7 @@ protocol::Result<Answer> answer_describe_schedule(RequestContext& context) {
   std::vector<std::string> visible = visible_schedule_warnings(context, topic);
   post_for_client(context.node.lane.loop(),
                   [&node = context.node, name = std::move(topic), warnings = std::move(visible), head = context.head,
-                   promise = context.promise()]() mutable {
+                   promise = context.promise()] mutable {
                     ScheduleDescription description = describe_schedule(node, name);
                     description.warnings = std::move(warnings);
                     promise.complete(make_encoded_reply(head, encode_schedule_description(description)));

@@ -25,7 +25,7 @@ SiteLoad::~SiteLoad() {
 void SiteLoad::add_producer(SimulatedProducer::Kind kind, const std::set<NamedPartition>& partitions) {
   SimulatedProducer producer({site_.broker, site_.history, partitions, is_wanted_}, kind,
                              fmt::format("producer-{}", clients_.size()), site_.random.next());
-  clients_.emplace_back([own = std::move(producer)]() mutable { own.run(); });
+  clients_.emplace_back([own = std::move(producer)] mutable { own.run(); });
 }
 
 void SiteLoad::add_operator(bool changes_topics) {

@@ -84,7 +84,7 @@ boost::asio::awaitable<MirrorError> AccessCopier::copy() {
 
 AccessCopier::Listing AccessCopier::read_source() {
   Listing listing;
-  const auto connect = [this]() -> Outcome<client::Connection*> {
+  const auto connect = [this] -> Outcome<client::Connection*> {
     TRY(client::Cluster* const cluster, link_.cluster());
     return cluster->any_broker(link_.deadline());
   };

@@ -147,7 +147,7 @@ asio::awaitable<bool> TopicSync::follow(bool all) {
 
 asio::awaitable<bool> TopicSync::follow_some(std::span<const std::string> names) {
   Outcome<std::vector<Outcome<client::TopicConfigs>>> described;
-  const auto describe = [&]() -> decltype(described) {
+  const auto describe = [&] -> decltype(described) {
     TRY(client::Cluster* const cluster, link_.cluster());
     TRY(client::Connection* const broker, cluster->any_broker(link_.deadline()));
     return client::describe_topic_configs_on(*broker, names, link_.deadline());

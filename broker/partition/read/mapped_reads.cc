@@ -75,7 +75,7 @@ void MappedReads::schedule_sweep() {
 void MappedReads::sweep(Disk& disk) {
   disk.is_sweeping = true;
   disk.store.disk().threads().run([this, &disk] {
-    post_to(lane_, [this, &disk, found = disk.cache.sweep(deleted_limits_)]() mutable {
+    post_to(lane_, [this, &disk, found = disk.cache.sweep(deleted_limits_)] mutable {
       const bool may_have_changed = !found.abandoned.empty() || !disk.held.abandoned.empty();
       disk.held = std::move(found);
       disk.is_sweeping = false;

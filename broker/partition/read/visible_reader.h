@@ -213,7 +213,7 @@ void VisibleReader::read(std::size_t bytes_max, Done done) {
                            read(bytes_max, std::move(later));
                          });
   }
-  std::function<void()> resume = [this, bytes_max, later = std::move(done)]() mutable {
+  std::function<void()> resume = [this, bytes_max, later = std::move(done)] mutable {
     finish_round(bytes_max);
     read(bytes_max, std::move(later));
   };

@@ -152,7 +152,7 @@ asio::awaitable<void> LogCopies::write_buffered(SharedCopy copy) {
     const std::uint64_t position = std::exchange(copy->stored_bytes, copy->stored_bytes + bytes.size());
     stored_bytes_ += bytes.size();
     // The logs must still have space for all copies, because a store frees the old records only later.
-    auto writing = on_worker([&, needed = stored_bytes_ + bytes.size()]() -> protocol::Result<void> {
+    auto writing = on_worker([&, needed = stored_bytes_ + bytes.size()] -> protocol::Result<void> {
       TRY(const std::uint64_t spare, spare_bytes(*files_));
       if (spare < needed) return make_error_code(storage::StorageErrc::disk_full);
       return extend_side_file(*files_, copy->partial_path, position, bytes);
@@ -228,7 +228,7 @@ void LogCopies::drop_copy(const ReplicaKey& key) {
 /// A complete copy that stayed would overwrite newer records at the next start, so this does not give up.
 asio::awaitable<void> LogCopies::remove_files(SharedCopy copy) {
   while (true) {
-    auto removing = on_worker([&, is_complete = copy->is_complete]() -> protocol::Result<void> {
+    auto removing = on_worker([&, is_complete = copy->is_complete] -> protocol::Result<void> {
       if (is_complete) TRY_DO(remove_side_file(*files_, copy_path(copy->key)));
       return remove_side_file(*files_, copy->partial_path);
     });
@@ -285,7 +285,7 @@ asio::awaitable<void> LogCopies::install(SharedCopy copy) {
 asio::awaitable<protocol::Result<void>> LogCopies::replay(SharedCopy copy) {
   while (!copy->is_dropped) {
     protocol::Bytes frames;
-    auto reading = on_worker([&, position = copy->replayed_bytes]() -> protocol::Result<void> {
+    auto reading = on_worker([&, position = copy->replayed_bytes] -> protocol::Result<void> {
       TRY(frames, read_frames(*files_, copy_path(copy->key), position));
       return protocol::ok();
     });
@@ -309,7 +309,7 @@ asio::awaitable<protocol::Result<void>> LogCopies::replay(SharedCopy copy) {
 /// On a disk that stays full it gives up, because deleting the copy may be the only way to free space.
 asio::awaitable<protocol::Result<void>> LogCopies::apply_when_possible(SharedCopy copy, StreamMessage message) {
   const protocol::Instant give_up_at = lane_.clock().now() + kInstallSpaceWaitMax;
-  const auto attempt = [&]() -> boost::system::error_code {
+  const auto attempt = [&] -> boost::system::error_code {
     if (copy->is_dropped) return {};
     const auto error = (copy->replaced_from ? apply(*copy, message) : apply_first(*copy, message)).error();
     const bool waits = error == make_error_code(storage::StorageErrc::disk_full) && lane_.clock().now() < give_up_at;

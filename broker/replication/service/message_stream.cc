@@ -18,7 +18,7 @@ protocol::Result<std::shared_ptr<MessageStream>> MessageStream::start(Stream str
   TRY_DO(stream.move_to(loops.socket));
   auto started = std::make_shared<MessageStream>(loops);
   auto deliver = [&lane = Mailbox::of(loops.lane), weak = std::weak_ptr(started)](std::unique_ptr<StreamInput> input) {
-    lane.post([weak, moved = std::move(input)]() mutable {
+    lane.post([weak, moved = std::move(input)] mutable {
       const std::shared_ptr<MessageStream> self = weak.lock();
       if (self == nullptr) return;
       self->inbox_.push_back(std::move(moved));

@@ -38,7 +38,7 @@ struct VerificationPlan {
 
 FindManifest committed_manifest(JobCluster& cluster, const TopicImage& topic, std::int32_t index) {
   const auto first = std::make_shared<UploadId>(remote_state_of(topic, index).manifest);
-  return [&cluster, first, id = topic.id, index]() -> ObjectResult<UploadId> {
+  return [&cluster, first, id = topic.id, index] -> ObjectResult<UploadId> {
     if (!first->empty()) return std::exchange(*first, {});
     const auto image = cluster.image();
     if (image.has_error()) return ObjectError{ObjectErrorCause::kUnavailable, {}, image.error().message};

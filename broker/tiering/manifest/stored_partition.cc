@@ -24,7 +24,7 @@ ObjectResult<std::vector<UploadId>> list_manifests(ObjectStore& store, const std
 }
 
 FindManifest newest_manifest(ObjectStore& store, const std::string& folder) {
-  return [&store, folder]() -> ObjectResult<UploadId> {
+  return [&store, folder] -> ObjectResult<UploadId> {
     TRY(const std::vector<UploadId> manifests, list_manifests(store, folder));
     return manifests.empty() ? UploadId() : manifests.front();
   };

@@ -151,7 +151,7 @@ void RemoteLoader::start(Queued next) {
   next.entry->state = CachedRange::State::kLoading;
   if (next.kind == Kind::kBlocks) debt_bytes_ += static_cast<double>(next.entry->bytes);
   thread->run([this, next, thread, lane = &registry_.lane().loop(), load = std::exchange(next.entry->load, nullptr)] {
-    post_to(*lane, [this, next, thread, result = run_remote_load(store_.get(), load)]() mutable {
+    post_to(*lane, [this, next, thread, result = run_remote_load(store_.get(), load)] mutable {
       finish(next, *thread, std::move(result));
     });
   });

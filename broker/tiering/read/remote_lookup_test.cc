@@ -123,7 +123,7 @@ TEST(RemoteLookup, EpochsThatEndedInTheBucketAreKnown) {
   }
   const auto all_ends = [&] {
     std::vector<EpochAndEnd> ends(10);
-    std::ranges::generate(ends, [&, epoch = 0]() mutable { return epoch_end(log.node(), epoch++); });
+    std::ranges::generate(ends, [&, epoch = 0] mutable { return epoch_end(log.node(), epoch++); });
     return ends;
   };
   const std::vector<EpochAndEnd> expected = {{0, 3}, {0, 3},  {2, 6},  {3, 9},  {3, 9},

@@ -18,7 +18,7 @@ using namespace std::chrono_literals;
 /// A directory whose server answers no call until the test lets it.
 struct HungDirectory {
   explicit HungDirectory(std::chrono::milliseconds timeout) {
-    auto open_root = [this]() -> protocol::Result<std::shared_ptr<storage::FileSystem>> {
+    auto open_root = [this] -> protocol::Result<std::shared_ptr<storage::FileSystem>> {
       ++calls;
       answered.wait();
       return std::shared_ptr<storage::FileSystem>(std::make_shared<storage::MemoryFileSystem>());

@@ -46,7 +46,7 @@ Outcome<std::shared_ptr<ObjectStore>> open_s3_store(const Config& config) {
 
 std::shared_ptr<ObjectStore> open_directory_store(std::string_view url) {
   const std::string path = path_of_location(std::string("file").append(url.substr(url.find(':'))));
-  auto open_root = [path]() -> protocol::Result<std::shared_ptr<storage::FileSystem>> {
+  auto open_root = [path] -> protocol::Result<std::shared_ptr<storage::FileSystem>> {
     TRY(std::shared_ptr<storage::FileSystem> files, storage::open_posix_file_system(path));
     return files;
   };

@@ -187,7 +187,7 @@ Result<void> StoreAccess::advance_scans(std::vector<JointScan>& scans, std::stri
   auto result = results.begin();
   for (std::size_t index = 0; index < scans.size(); ++index) {
     JointScan& each = scans[index];
-    const auto visit = [&]() -> Result<ScanStep> {
+    const auto visit = [&] -> Result<ScanStep> {
       if (refusals[index]) return refusals[index];
       const Result<ReadBatches>& found = *result++;
       if (found.has_value()) {

@@ -182,7 +182,7 @@ BlockPreparation BlockSupply::piece(LogPosition begin, std::int64_t bytes) const
 std::unique_ptr<StoreChore> BlockSupply::reuse_chore() {
   const auto whole = std::make_shared<BlockPreparation>(piece(next_blocks(), shard_.geometry.file_bytes));
   const LogPosition pooled = shard_.files.take_pooled(whole->begin);
-  auto chore = std::make_unique<FunctionChore>([this, pooled, whole]() -> Result<void> {
+  auto chore = std::make_unique<FunctionChore>([this, pooled, whole] -> Result<void> {
     TRY(const std::unique_ptr<File> file, shard_.files.open(pooled_file_path(pooled), {.mode = OpenMode::kRead}));
     TRY(const std::uint64_t size, file->size());
     whole->end.value =
@@ -292,13 +292,12 @@ std::unique_ptr<StoreChore> BlockSupply::roll_chore(LogPosition file) {
   const std::int64_t left_bytes = reserve_.is_released() ? round_up(ahead_bytes() + 1, kFullDiskPieceBytes) : INT64_MAX;
   BlockPreparation first = piece(next, shard_.options.prepared_piece_bytes);
   first.end.value = next.value + std::min(first.end.value - next.value, std::max(left_bytes, kFullDiskPieceBytes));
-  auto chore =
-      std::make_unique<FunctionChore>([this, first, has_reserve = reserve_.held_bytes() > 0]() -> Result<void> {
-        Result<void> allocated = allocate_blocks(shard_.files, first);
-        if (!is_disk_full(allocated) || !has_reserve) return allocated;
-        TRY_DO(reserve_.release());
-        return allocate_blocks(shard_.files, first);
-      });
+  auto chore = std::make_unique<FunctionChore>([this, first, has_reserve = reserve_.held_bytes() > 0] -> Result<void> {
+    Result<void> allocated = allocate_blocks(shard_.files, first);
+    if (!is_disk_full(allocated) || !has_reserve) return allocated;
+    TRY_DO(reserve_.release());
+    return allocate_blocks(shard_.files, first);
+  });
   chore->then([this, file, end = first.end](bool disk_full) {
     if (!disk_full) finish_roll(file, end);
   });

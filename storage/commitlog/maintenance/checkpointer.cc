@@ -141,7 +141,7 @@ std::unique_ptr<StoreChore> Checkpointer::write_chore(bool is_awaited, protocol:
 
 std::unique_ptr<StoreChore> Checkpointer::discard_chore() {
   if (!may_discard_) return nullptr;
-  auto chore = std::make_unique<FreeSpace>([&files = shard_.files, partial = partial_]() -> Result<void> {
+  auto chore = std::make_unique<FreeSpace>([&files = shard_.files, partial = partial_] -> Result<void> {
     if (partial != nullptr) TRY_DO(partial->discard());
     return remove_checkpoints(files);
   });

@@ -158,7 +158,7 @@ std::unique_ptr<StoreChore> DeadFiles::measure_chore() {
   for (const LogPosition file : dying_)
     if (!disk_bytes_.contains(file) && sizes->size() < kFilesMeasuredAtOnceMax) sizes->emplace(file, 0);
   auto chore =
-      std::make_unique<FunctionChore>([&files = shard_.files, geometry = shard_.geometry, sizes]() -> Result<void> {
+      std::make_unique<FunctionChore>([&files = shard_.files, geometry = shard_.geometry, sizes] -> Result<void> {
         for (auto& each : *sizes) {
           TRY(each.second, measure_closed_file(files, geometry, each.first));
         }

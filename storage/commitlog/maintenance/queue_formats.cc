@@ -104,7 +104,7 @@ std::unique_ptr<StoreChore> QueueFormats::removal_chore() {
     if (const ShardPartition* const partition = source_.state.partition(retired_.extract(retired_.begin()).value()))
       due.emplace_back(UnusedFormat(*partition), partition->start.shown(progress_.synced()));
   }
-  return std::make_unique<FreeSpace>([&queues = queues_, removals = std::move(due)]() -> Result<void> {
+  return std::make_unique<FreeSpace>([&queues = queues_, removals = std::move(due)] -> Result<void> {
     for (const auto& [unused, log_start] : removals) {
       TRY_DO(queues.remove_format(unused.identity->queue_name(unused.format)));
       // The log start may have passed some of the new files while they were built.

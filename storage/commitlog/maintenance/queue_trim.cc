@@ -26,7 +26,7 @@ std::unique_ptr<StoreChore> QueueTrim::next_chore(LogPosition synced) {
     due.push_back({partition->identity, partition->start.shown(synced), partition->identity->is_relocated});
   }
   if (due.empty()) return nullptr;
-  return std::make_unique<FreeSpace>([this, trims = std::move(due)]() -> Result<void> {
+  return std::make_unique<FreeSpace>([this, trims = std::move(due)] -> Result<void> {
     for (const Trim& each : trims) {
       const QueueName name = each.identity->queue_name();
       TRY_DO(queues_.trim(name, each.start));

@@ -27,7 +27,7 @@ QueueTags::Read TagBackfill::plan_read(const TopicId& topic, QueueId queue, Offs
   const ShardPartition& partition = *find(topic, queue);
   const Offset files_end = std::clamp(partition.queue.written_end(), span.begin, span.end);
   return [&files = queues_, identity = partition.identity, in_files = OffsetSpan{span.begin, files_end},
-          in_memory = partition.queue.copy_tags(files_end, span.end)]() -> Result<std::vector<std::int64_t>> {
+          in_memory = partition.queue.copy_tags(files_end, span.end)] -> Result<std::vector<std::int64_t>> {
     std::vector<QueueUnit> units(in_files.size());
     TRY_DO(files.read(identity->queue_name(), in_files.begin, units));
     std::vector<std::int64_t> hashes(units.size() + in_memory.size());
@@ -61,7 +61,7 @@ std::unique_ptr<StoreChore> TagBackfill::next_chore() {
     in_files.push_back(std::move(next));
   }
   if (count == 0) return nullptr;
-  auto chore = std::make_unique<FunctionChore>([&queues = queues_, rewrites = std::move(in_files)]() -> Result<void> {
+  auto chore = std::make_unique<FunctionChore>([&queues = queues_, rewrites = std::move(in_files)] -> Result<void> {
     for (const Rewrite& each : rewrites) {
       const auto written = queues.write_tags(each.identity->queue_name(), each.first, each.hashes);
       // Readers have a corrupt queue rebuilt, and its hashes are then backfilled again.

@@ -308,7 +308,7 @@ Bytes load_checkpoint_slot(FileSystem& files, int slot) {
 Result<void> store_checkpoint(FileSystem& files, int slot, ByteView bytes) {
   TRY(const std::unique_ptr<File> file, files.open(slot_path(slot), {.mode = OpenMode::kCreate}));
   TRY_DO(file->write(0, bytes));
-  const auto complete = [&]() -> Result<void> {
+  const auto complete = [&] -> Result<void> {
     TRY_DO(file->truncate(bytes.size()));
     TRY_DO(file->sync());
     return files.sync_directory("checkpoint");

@@ -40,7 +40,7 @@ Outcome<> Admin::refresh_cluster_leaders(std::span<Topic> topics, const Deadline
 Outcome<ProducerIdentity> Admin::new_producer(const Deadline& deadline) {
   const protocol::InitProducerIdRequest request{.transactional_id = std::nullopt,
                                                 .transaction_timeout_ms = kRequestTimeoutMs};
-  return cluster_.retry(deadline, [&]() -> Outcome<ProducerIdentity> {
+  return cluster_.retry(deadline, [&] -> Outcome<ProducerIdentity> {
     TRY(client::Connection* const broker, cluster_.any_broker(deadline));
     TRY(const auto response, broker->call<protocol::InitProducerIdResponse>(request, deadline));
     TRY_DO(client::require_no_error("get a producer id", response.error_code));
@@ -115,7 +115,7 @@ Outcome<> Admin::delete_own_topic(const std::string& name, const Deadline& deadl
 Outcome<Offsets> Admin::offsets(const Topic& topic, Position position, const Deadline& deadline) {
   Topic current = topic;
   client::PartitionOffsets found;
-  const auto list_all = [&]() -> Outcome<> {
+  const auto list_all = [&] -> Outcome<> {
     if (is_cluster()) {
       TRY_DO(find_leaders(current, deadline));
     } else {

@@ -42,7 +42,7 @@ Outcome<> expire_records(Trial& trial, std::span<const Topic> topics) {
   }
   for (const Topic& topic : topics) {
     TRY(const Offsets ends, admin.offsets(topic, Admin::Position::kLatest, trial.deadline));
-    const auto is_empty = [&]() -> Outcome<bool> {
+    const auto is_empty = [&] -> Outcome<bool> {
       TRY(const Offsets starts, admin.offsets(topic, Admin::Position::kEarliest, trial.deadline));
       return starts == ends;
     };

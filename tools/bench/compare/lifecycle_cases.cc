@@ -85,7 +85,7 @@ Outcome<IndexedTopic> write_with_default_queues(Trial& trial, std::uint64_t byte
                          .bytes_per_record = ratio(topic.data_bytes, topic.records)};
   if (!has_automatic_queues(trial) || !becomes_compact(shape)) return topic;
   const double end = seconds_now() + std::min(kConversionSecondsMax, trial.deadline.seconds_left() / 2);
-  const auto is_converted = [&]() -> Outcome<bool> {
+  const auto is_converted = [&] -> Outcome<bool> {
     TRY(const std::uint64_t now, queue_bytes(trial));
     topic.queue_bytes = std::max(now, before) - before;
     return topic.queue_bytes <= 2 * compact.queue_bytes || seconds_now() > end;

@@ -72,7 +72,7 @@ Outcome<> LocalBroker::require_running() {
 }
 
 Outcome<> LocalBroker::wait_until_serving(const Deadline& deadline) {
-  return deadline.poll("the broker to start", [&]() -> Outcome<bool> {
+  return deadline.poll("the broker to start", [&] -> Outcome<bool> {
     TRY_DO(require_running());
     return admin_.connect(ports_.clients.address, deadline).has_value();
   });

@@ -97,7 +97,7 @@ void StageRun::run_case(const Case& experiment) {
     entrant->trial.shortfall.clear();
     entrant->trial.pace_shortfall.clear();
     if (experiment.prepare == nullptr || entrant->is_absent) continue;
-    attempt(*entrant, [&]() -> Outcome<> {
+    attempt(*entrant, [&] -> Outcome<> {
       TRY_DO(experiment.prepare(entrant->trial));
       collect_warm_ups(entrant->trial);
       return entrant->trial.broker.settle(entrant->trial.deadline);
@@ -171,7 +171,7 @@ Outcome<> StageRun::take_turn(const Case& experiment, Entrant& entrant) {
 
 void StageRun::take_site_turn(const Case& experiment, Entrant& entrant, int round) {
   Trial& trial = entrant.trial;
-  attempt(entrant, [&]() -> Outcome<> {
+  attempt(entrant, [&] -> Outcome<> {
     if (options_.scaling && trial.broker.column() == kKafkaColumn)
       trial.scaling_limit = foreseen_kafka_limit(stage_.partitions);
     if (trial.scaling_limit) return {};

@@ -138,7 +138,7 @@ Outcome<ColdRead> Trial::read_single_partitions() {
   const auto all = static_cast<std::uint64_t>(partitions);
   const std::uint64_t log_bytes = data_set->ledger().bytes();
   const std::uint64_t count = std::max<std::uint64_t>(1, std::min(kWantedBytes * all / log_bytes, all / kDistanceMin));
-  return read_cold(log_bytes, [&]() -> Outcome<Transfer> {
+  return read_cold(log_bytes, [&] -> Outcome<Transfer> {
     Transfer total;
     for (std::uint64_t i = 0; i < count; ++i) {
       const auto partition = static_cast<std::int32_t>((2 * i + 1) * all / (2 * count));

@@ -187,7 +187,7 @@ class SourceSampler {
   Outcome<ByteView> fetch(client::TopicMetadata& topic, client::FetchPosition position, std::int32_t bytes_max) {
     const Deadline limit = deadline();
     bool is_retry = false;
-    return cluster_.retry(limit, [&]() -> Outcome<ByteView> {
+    return cluster_.retry(limit, [&] -> Outcome<ByteView> {
       if (std::exchange(is_retry, true)) {
         TRY(topic, cluster_.topic(topic.name, client::IfMissing::kFail, limit));
       }

@@ -63,7 +63,7 @@ template <class Value>
 Outcome<Value> ask_any_broker(ClientSession& session,
                               Outcome<Value> (*ask)(client::Connection&, const client::Deadline&)) {
   const client::Deadline deadline = session.deadline();
-  return session.cluster.retry(deadline, [&]() -> Outcome<Value> {
+  return session.cluster.retry(deadline, [&] -> Outcome<Value> {
     TRY(client::Connection* const live, session.cluster.any_broker(deadline));
     return ask(*live, deadline);
   });

@@ -108,7 +108,7 @@ Outcome<client::TopicPartitions> transaction_scope(ClientSession& session, const
 Outcome<> require_scope_of_all_topics(ClientSession& session, const client::TopicPartitions& scope) {
   const client::Deadline deadline = session.deadline();
   const auto is_listed = [&scope](const std::string& name) { return scope.contains(name); };
-  return session.cluster.retry(deadline, [&]() -> Outcome<> {
+  return session.cluster.retry(deadline, [&] -> Outcome<> {
     TRY(client::Connection* const live, session.cluster.any_broker(deadline));
     return client::require_no_hidden_topics(*live, is_listed, {}, deadline);
   });

@@ -246,7 +246,7 @@ class Consumption {
   /// Nothing if the command may wait for the topic or its partition, and has to.
   Outcome<std::optional<client::TopicMetadata>> load_metadata(const ConsumedTopic& topic) {
     const client::Deadline limit = session_.deadline();
-    return session_.cluster.retry(limit, [&]() -> Outcome<std::optional<client::TopicMetadata>> {
+    return session_.cluster.retry(limit, [&] -> Outcome<std::optional<client::TopicMetadata>> {
       auto found = session_.cluster.topic(
           topic.name, topic.is_awaited ? client::IfMissing::kCreate : client::IfMissing::kFail, limit);
       const bool is_missing = found.has_value() ? options_.partition.value_or(0) >= found->partition_count()

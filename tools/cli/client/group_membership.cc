@@ -101,7 +101,7 @@ Outcome<> GroupMembership::load_topic_ids(const client::Deadline& deadline) {
 
 Outcome<bool> GroupMembership::heartbeat(const client::Deadline& deadline) {
   if (client::seconds_now() < due_at_) return std::exchange(has_changed_, false);
-  TRY_DO(cluster_.retry(deadline, [&]() -> Outcome<> {
+  TRY_DO(cluster_.retry(deadline, [&] -> Outcome<> {
     TRY_DO(send_heartbeat(deadline));
     return has_changed_ ? load_topic_ids(deadline) : Outcome<>();
   }));
@@ -125,7 +125,7 @@ Outcome<> GroupMembership::commit(const std::string& topic, const client::Partit
   const Request::Topic of_topic{.name = topic, .partitions = partitions};
   const Request request{
       .group_id = group_, .generation_id_or_member_epoch = epoch_, .member_id = member_id_, .topics = {&of_topic, 1}};
-  return cluster_.retry(deadline, [&]() -> Outcome<> {
+  return cluster_.retry(deadline, [&] -> Outcome<> {
     TRY(const auto response, call<protocol::OffsetCommitResponse>(request, kMemberCommitVersion, deadline));
     for (const auto& each : response.topics) {
       for (const auto& partition : each.partitions) {

@@ -21,7 +21,7 @@ struct KafkaClusterNames {
 
 Outcome<KafkaClusterNames> load_kafka_cluster_names(ClientSession& session) {
   const client::Deadline deadline = session.deadline();
-  return session.cluster.retry(deadline, [&]() -> Outcome<KafkaClusterNames> {
+  return session.cluster.retry(deadline, [&] -> Outcome<KafkaClusterNames> {
     TRY(client::Connection* const broker, session.cluster.any_broker(deadline));
     TRY(const auto response, broker->call<protocol::MetadataResponse>(protocol::MetadataRequest{}, deadline));
     KafkaClusterNames names{std::string(response.cluster_id.value_or("null")), {}};

@@ -19,7 +19,7 @@ constexpr double kMirrorProgressSeconds = 2;
 Outcome<MirrorReport> call_mirror(ClientSession& session, const MirrorRequest& request) {
   const client::Deadline deadline = session.deadline();
   int closed = 0;
-  const auto attempt = [&]() -> Outcome<MirrorReport> {
+  const auto attempt = [&] -> Outcome<MirrorReport> {
     TRY(MirrorResponse response, call_mirror_once(session, request, deadline, closed));
     return std::move(response.report);
   };

@@ -66,7 +66,7 @@ client::ResultsByName<ScheduleDescription> request_schedule_descriptions(ClientS
                                                                          client::Names topics,
                                                                          const client::Deadline& deadline) {
   client::ResultsByName<ScheduleDescription> results;
-  const auto exchange = [&]() -> Outcome<> {
+  const auto exchange = [&] -> Outcome<> {
     if (broker_id == client::kNoLeader) return Failure{"the partition has no leader", true};
     TRY(client::Connection* const broker, session.cluster.broker(broker_id, deadline));
     std::vector<client::PreparedRequest> requests;

@@ -183,7 +183,7 @@ Outcome<> run_topic_waiting(ClientSession& session, const WaitingOptions& option
   std::vector<std::int32_t> missing = topic.all_partitions();
   const client::Deadline deadline = session.deadline();
   std::optional<WaitingResponse> page;
-  Outcome<> asked = session.cluster.retry(deadline, [&]() -> Outcome<> {
+  Outcome<> asked = session.cluster.retry(deadline, [&] -> Outcome<> {
     TRY(LeadersResponse response, ask_schedule_leaders(session, request, missing, deadline));
     if (!page || response.merged.partitions.size() >= page->partitions.size()) page = std::move(response.merged);
     return response.failure;
@@ -223,7 +223,7 @@ Outcome<> run_topic_cancel(ClientSession& session, const CancelOptions& options)
   const client::Deadline deadline = session.deadline();
   Cancellation done;
   // A partition without a leader does not delay the tombstones of the others.
-  Outcome<> finished = session.cluster.retry(deadline, [&]() -> Outcome<> {
+  Outcome<> finished = session.cluster.retry(deadline, [&] -> Outcome<> {
     TRY(const LeadersResponse response, ask_schedule_leaders(session, request, remaining, deadline));
     TRY_DO(write_tombstones(session, options, response.merged.partitions, deadline));
     for (const WaitingCounts& counts : response.merged.partitions) done.add(counts);

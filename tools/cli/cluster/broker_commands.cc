@@ -12,7 +12,7 @@ namespace {
 
 Outcome<> change_cordons(ClientSession& session, const DrainScope& scope, bool cordoned) {
   const client::Deadline deadline = session.deadline();
-  TRY(const ClusterState state, session.cluster.retry(deadline, [&]() -> Outcome<ClusterState> {
+  TRY(const ClusterState state, session.cluster.retry(deadline, [&] -> Outcome<ClusterState> {
     TRY(ClusterState seen, observe_topics(session.cluster, {}, deadline));
     for (const BrokerId id : scope.brokers) {
       if (!seen.brokers.contains(id)) return Failure{fmt::format("the cluster has no broker {}", id)};

@@ -62,7 +62,7 @@ Outcome<ClusterState> read_cluster(ClientSession& session) {
 
 Outcome<ClusterState> read_whole_cluster(ClientSession& session) {
   const client::Deadline deadline = session.deadline();
-  return session.cluster.retry(deadline, [&]() -> Outcome<ClusterState> {
+  return session.cluster.retry(deadline, [&] -> Outcome<ClusterState> {
     TRY(ClusterState state, observe_cluster(session.cluster, deadline));
     if (state.gaps.empty()) return state;
     return state.gaps.front();
@@ -83,7 +83,7 @@ Outcome<> set_cordon(ClientSession& session, const ClusterState& state, BrokerId
   const ConfigChange change{{id, "", kCordonKey}, cordon_value(seen, directory, cordoned)};
   const client::Deadline deadline = session.deadline();
   TRY_DO(session.cluster.retry(deadline, [&] { return change_config(session.cluster, change, deadline); }));
-  return session.cluster.retry(deadline, [&]() -> Outcome<> {
+  return session.cluster.retry(deadline, [&] -> Outcome<> {
     TRY(ClusterState after, observe_topics(session.cluster, {}, deadline));
     const auto shows_change = [&](const DirectoryState& each) {
       return !each.online || each.cordoned == cordoned || (directory != nullptr && each.path != directory->path);

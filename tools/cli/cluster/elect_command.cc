@@ -72,7 +72,7 @@ Outcome<PartitionFailures> elect_all(ClientSession& session, ElectionType type, 
   for (std::size_t begin = 0; begin < ids.size(); begin += kElectionsPerRequest) {
     const auto part = ids.subspan(begin, std::min(kElectionsPerRequest, ids.size() - begin));
     const client::Deadline deadline = session.deadline();
-    TRY(PartitionFailures failures, session.cluster.retry(deadline, [&]() -> Outcome<PartitionFailures> {
+    TRY(PartitionFailures failures, session.cluster.retry(deadline, [&] -> Outcome<PartitionFailures> {
       TRY(PartitionFailures attempt, elect_leaders(session.cluster, type, part, deadline));
       for (const auto& [id, failure] : attempt)
         if (failure.code == protocol::ErrorCode::kNotController) return failure;

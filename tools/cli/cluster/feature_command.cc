@@ -33,7 +33,7 @@ Outcome<std::vector<FeatureUpdate>> needed_updates(const std::vector<FeatureStat
 
 Outcome<> run_features(ClientSession& session, const FeatureOptions& options) {
   const client::Deadline deadline = session.deadline();
-  TRY(const auto features, session.cluster.retry(deadline, [&]() -> Outcome<std::vector<FeatureState>> {
+  TRY(const auto features, session.cluster.retry(deadline, [&] -> Outcome<std::vector<FeatureState>> {
     TRY(client::Connection* const live, session.cluster.any_broker(deadline));
     return describe_features_on(*live, deadline);
   }));

@@ -200,7 +200,7 @@ bool SimulatedProducer::init() {
   downtime_ms_ = with_.history.calendar().downtime_ms();
   protocol::InitProducerIdRequest request{std::nullopt, static_cast<std::int32_t>(kProducerTransactionTimeout.count())};
   if (is_transactional()) request.transactional_id = name_;
-  return retry("InitProducerId", [&]() -> std::optional<ErrorCode> {
+  return retry("InitProducerId", [&] -> std::optional<ErrorCode> {
     if (request.transactional_id) with_.broker.exchange(frame_of(protocol::FindCoordinatorRequest{name_, 1}, 3));
     const auto response = with_.broker.call<protocol::InitProducerIdResponse>(request, 4);
     if (response == nullptr) return std::nullopt;
@@ -248,7 +248,7 @@ bool SimulatedProducer::transact() {
 bool SimulatedProducer::add(const NamedPartition& partition) {
   const protocol::AddPartitionsToTxnRequest::AddPartitionsToTxnTopic topic{partition.topic, {&partition.index, 1}};
   const protocol::AddPartitionsToTxnRequest request{{}, name_, id_, epoch_, {&topic, 1}};
-  return retry("AddPartitionsToTxn", [&]() -> std::optional<ErrorCode> {
+  return retry("AddPartitionsToTxn", [&] -> std::optional<ErrorCode> {
     const auto response = with_.broker.call<protocol::AddPartitionsToTxnResponse>(request, 3);
     if (response == nullptr) return std::nullopt;
     return response->message.results_by_topic_v3_and_below[0].results_by_partition[0].partition_error_code;
@@ -257,7 +257,7 @@ bool SimulatedProducer::add(const NamedPartition& partition) {
 
 bool SimulatedProducer::end(bool commit) {
   const bool bumps_epoch = kind_ == Kind::kTransactionsV2;
-  return retry("EndTxn", [&]() -> std::optional<ErrorCode> {
+  return retry("EndTxn", [&] -> std::optional<ErrorCode> {
     if (commit) transaction_->committed.reset();
     const auto response = with_.broker.call<protocol::EndTxnResponse>(
         protocol::EndTxnRequest{name_, id_, epoch_, commit}, bumps_epoch ? 5 : 3);
