@@ -49,7 +49,9 @@ if(BRAID_FUZZ)
   target_compile_options(braid_flags INTERFACE -fsanitize=fuzzer-no-link)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # g++ 12 reports these where nothing is wrong once coroutines, optionals and sanitizers are inlined.
+  # Code is most of an idle broker's memory.
+  target_compile_options(braid_flags INTERFACE -fno-devirtualize-speculatively -fno-align-functions -fno-align-jumps)
+  # g++ reports these where nothing is wrong once coroutines, optionals and sanitizers are inlined.
   target_compile_options(braid_flags INTERFACE -Wno-maybe-uninitialized -Wno-dangling-pointer -Wno-mismatched-new-delete)
   # In a unity build g++ takes every source file for a header, and warns about its anonymous namespaces.
   target_compile_options(braid_flags INTERFACE -Wno-subobject-linkage)

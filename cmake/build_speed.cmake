@@ -64,12 +64,16 @@ endfunction()
 
 # braid_link_hot_first(program units library ...): the linker keeps the first copy of each inline function and template instance. Without this, that is
 # the copy from a COLD unit, because the command line comes first, and the data path would call it. `units` are separated by |.
+# Those that every broker runs come first, so that an idle one maps few pages of the others.
 function(braid_link_hot_first program units)
   if(NOT CMAKE_BUILD_TYPE STREQUAL "Release" OR NOT BRAID_UNITY OR BRAID_PCH)
     return()
   endif()
-  foreach(library ${ARGN})
-    target_sources(${program} PRIVATE "$<FILTER:$<TARGET_OBJECTS:${library}>,INCLUDE,/unity_(${units})_cxx>")
+  string(REPLACE "|" ";" units ${units})
+  foreach(unit ${units})
+    foreach(library ${ARGN})
+      target_sources(${program} PRIVATE "$<FILTER:$<TARGET_OBJECTS:${library}>,INCLUDE,/unity_${unit}_cxx>")
+    endforeach()
   endforeach()
 endfunction()
 
