@@ -15,6 +15,11 @@ braid_ask_gcc(braid_gcc_version -dumpfullversion)
 if(braid_gcc_version VERSION_LESS 16)
   message(FATAL_ERROR "Braid needs GCC 16 or later, and ${BRAID_GXX} is ${braid_gcc_version}. See docs/guides/installation.md#from-source-with-cmake")
 endif()
+
+# A libstdc++ that was configured for an old glibc, such as conda-forge's, turns every timed wait into a deadline on the wall clock.
+# Setting that clock back would then stall the threads that wait.
+add_compile_definitions(_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1 _GLIBCXX_USE_PTHREAD_MUTEX_CLOCKLOCK=1 _GLIBCXX_USE_PTHREAD_RWLOCK_CLOCKLOCK=1)
+
 if(CMAKE_CROSSCOMPILING)
   return()  # the sysroot has the library
 endif()
@@ -38,6 +43,6 @@ if(NOT BRAID_GCC_FOLDER MATCHES "^/usr/lib")
     execute_process(COMMAND ${CMAKE_STRIP} --strip-unneeded -o ${PROJECT_BINARY_DIR}/lib/${name} ${library} COMMAND_ERROR_IS_FATAL ANY)
     file(RENAME ${PROJECT_BINARY_DIR}/lib/${name} ${braid_gcc_runtime_folder}/${name})  # running programs keep their copy
   endforeach()
-  set(CMAKE_BUILD_RPATH ${braid_gcc_runtime_folder})
-  set(CMAKE_INSTALL_RPATH "$ORIGIN/../lib/braid")
+  # CMAKE_BUILD_RPATH would end the path with an empty entry, which makes the loader search the working directory.
+  add_link_options(LINKER:-rpath,${braid_gcc_runtime_folder})
 endif()

@@ -1,6 +1,7 @@
 # What `cmake --install` installs, and the .deb and tarball that `./dev package` builds from it.
 install(TARGETS braid RUNTIME DESTINATION bin)
 if(braid_gcc_runtime_folder)
+  install(CODE [[file(RPATH_SET FILE "$ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}/bin/braid" NEW_RPATH "$ORIGIN/../lib/braid")]])
   install(DIRECTORY ${braid_gcc_runtime_folder} DESTINATION lib)
   install(FILES /usr/share/doc/libstdc++6/copyright DESTINATION share/doc/braid RENAME copyright.gcc OPTIONAL)  # all versions have these terms
 endif()

@@ -91,6 +91,8 @@ class Packages(unittest.TestCase):
 
     def expect_installed(self, prefix):
         self.assertEqual([name for name in INSTALLED if not (prefix / name).is_file()], [])
+        searched = re.findall(r"R(?:UN)?PATH\).*\[(.*)\]", output("readelf", "--dynamic", prefix / "bin/braid"))
+        self.assertEqual(searched, ["$ORIGIN/../lib/braid"] if (prefix / "lib/braid").exists() else [])
         self.expect_round_trip(prefix / "bin/braid", "serve", prefix / "share/braid/server.properties")
         summary = output(prefix / "bin/braid", "compat", "--only", "members cooperate", "--only", "every codec*", "--out", self.work / "compat",
                          env=self.environment)
