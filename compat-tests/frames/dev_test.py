@@ -95,11 +95,11 @@ class Development(unittest.TestCase):
         tools = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         states = "install ok installed kcat\ndeinstall ok config-files mold\ninstall ok installed git-man\ninstall ok installed curl"
         for name, body in {"dpkg-query": f"echo '{states}'", "apt-cache": "", "id": "echo 0", "apt-get": 'echo "$@"', **RECENT_TOOLCHAIN,
-                           "python3": 'case $* in --version) echo Python 3.14.0 ;; *.py*) echo "$@" ;; esac'}.items():
+                           "python3": 'case $* in --version) echo Python 3.14.0 ;; *.py\\ *) echo "$@" ;; esac'}.items():
             (tools / name).write_text(f"#!/bin/sh\n{body}\n")
             (tools / name).chmod(0o755)
-        ended = subprocess.run([pathlib.Path(__file__).resolve().parents[2] / "dev", "test", "--quick", "a|b"], capture_output=True, text=True, check=True,
-                               env={"PATH": f"{tools}:/usr/bin:/bin"})
+        dev = shutil.copy(pathlib.Path(__file__).resolve().parents[2] / "dev", tools)
+        ended = subprocess.run([dev, "test", "--quick", "a|b"], capture_output=True, text=True, check=True, env={"PATH": f"{tools}:/usr/bin:/bin"})
         self.assertEqual(ended.stdout, "-B tools/dev/runs/test.py --quick a|b\n")
         self.assertEqual({"kcat", "mold", "git", "curl"} & set(ended.stderr.splitlines()[-1].split()), {"mold", "git"})
 

@@ -2,12 +2,11 @@
 
 import contextlib
 import socket
-import ssl
 import struct
 import unittest
 
 from harness.broker import Broker, eventually
-from harness.certificates import AUTHORITY
+from harness.certificates import client_context
 from harness.faults import Faults
 from harness.http_pages import scrape
 from harness.records_on_the_wire import create_topic, fetch_request, fetched, produce, produce_error, produce_request, record_batch
@@ -29,7 +28,7 @@ class HalfClose(unittest.TestCase):
                 create_topic(broker.ports["PLAINTEXT"], "t", 1)
                 client = self.enterContext(Client(broker.ports[listener]))
                 if listener == "SSL":
-                    client.socket = ssl.create_default_context(cafile=AUTHORITY.certificate_file).wrap_socket(client.socket, server_hostname="localhost")
+                    client.socket = client_context().wrap_socket(client.socket, server_hostname="localhost")
                 faults.begin("syncs-wait")
                 client.send(THREE_WRITES + rest)
                 close_sending_side(client)

@@ -5,11 +5,10 @@ import os
 import pathlib
 import random
 import select
-import ssl
 import unittest
 
 from harness.broker import PATIENCE_SECONDS, eventually
-from harness.certificates import AUTHORITY
+from harness.certificates import client_context
 from harness.http_pages import scrape
 from harness.records_on_the_wire import create_topic, fetch_request, fetched, produce, record_batch
 from harness.schema_client import request, response_of
@@ -47,7 +46,7 @@ class SlowConsumerCase(unittest.TestCase):
         consumers = [self.stack.enter_context(Client(self.broker.ports[listener], receive_buffer_bytes=32_768)) for _ in requests]
         for consumer, data in zip(consumers, requests, strict=True):
             if listener == "SSL":
-                consumer.socket = ssl.create_default_context(cafile=AUTHORITY.certificate_file).wrap_socket(consumer.socket, server_hostname="localhost")
+                consumer.socket = client_context().wrap_socket(consumer.socket, server_hostname="localhost")
             consumer.send(data)
         return consumers
 

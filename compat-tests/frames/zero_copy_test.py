@@ -5,14 +5,13 @@ import os
 import pathlib
 import resource
 import select
-import ssl
 import struct
 import subprocess
 import tempfile
 import unittest
 
 from harness.broker import LOOPS, PATIENCE_SECONDS, SANITIZED, Broker, eventually
-from harness.certificates import AUTHORITY
+from harness.certificates import client_context
 from harness.disks import is_on_tmpfs
 from harness.faults import Faults
 from harness.http_pages import ON, scrape
@@ -200,7 +199,7 @@ class BothLayouts:
         self.fill(MEDIUM, 100)
         [line] = [each for each in self.broker.logged("clients connect to") if "listener=SSL" in each]
         secure = self.enterContext(Client(int(line.split("clients connect to ")[1].split()[0].rpartition(":")[2])))
-        secure.socket = ssl.create_default_context(cafile=AUTHORITY.certificate_file).wrap_socket(secure.socket, server_hostname="localhost")
+        secure.socket = client_context().wrap_socket(secure.socket, server_hostname="localhost")
         self.check_fetch(MEDIUM, 100, "copy", secure)
 
     def test_librdkafka_accepts_the_checksums(self):

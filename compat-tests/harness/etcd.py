@@ -54,7 +54,8 @@ class EtcdMember(ServerProcess):
         """A request to the JSON gateway. The response is empty if the member does not give one."""
         connection = http.client.HTTPConnection(self.host, self.port, timeout=5)
         if tls := self.cluster.tls:
-            context = ssl.create_default_context(cafile=tls.authority)
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # the default context refuses certificates without optional extensions
+            context.load_verify_locations(tls.authority)
             context.load_cert_chain(tls.certificate, tls.key)
             connection = http.client.HTTPSConnection(self.host, self.port, timeout=5, context=context)
         try:

@@ -8,6 +8,8 @@ import select
 import signal
 import time
 
+from harness import pidfd
+
 STOP_SECONDS = 30  # then they are killed
 KINDS = ("broker", "etcd")  # in the order in which they stop
 
@@ -35,9 +37,9 @@ def _signal_and_wait(pids: list[int], number: int) -> None:
         handles = []
         for pid in pids:
             with contextlib.suppress(ProcessLookupError):
-                handles.append(os.pidfd_open(pid))
+                handles.append(pidfd.open_process(pid))
                 stack.callback(os.close, handles[-1])
-                signal.pidfd_send_signal(handles[-1], number)
+                pidfd.send_signal(handles[-1], number)
         deadline = time.monotonic() + STOP_SECONDS
         for handle in handles:
             poller = select.poll()

@@ -22,7 +22,7 @@ NOT_RUN = 77
 # Debian's versions are too old for some clients, so ./dev test uses the machine's own, and skips their tests if there are none.
 # It also skips the check with promtool until ./dev full has installed that. Debian has no micromamba, without which MinIO and Garage are skipped.
 OPTIONAL_PROGRAMS = {"go", "java", "javac", "keytool", "mvn", "node", "npm", "cargo", "promtool", "micromamba"}
-TOOLCHAIN = "/root/.cache/braid/toolchain/bin"  # what ./dev fetches
+TOOLCHAIN = "$HOME/.cache/braid/toolchain/bin"  # what ./dev fetches
 # Only `./dev full` runs these, after it has installed FULL_PACKAGES.
 FULL_ONLY = {ROOT / "compat-tests/installation" / name
              for name in ("container_image_test.py", "container_network.py", "deployment_test.py", "image_builder.py",

@@ -175,7 +175,8 @@ class Logins(unittest.TestCase):
         self.assertFalse(client.is_served())
 
     def test_librdkafka_logs_in(self):
-        self.assertIn("result: librdkafka\n", probe(self.ports, "librdkafka", [sys.executable, PROBES / "librdkafka.py"]))
+        # Debian's client, because the wheel on PyPI has no GSSAPI.
+        self.assertIn("result: librdkafka\n", probe(self.ports, "librdkafka", ["/usr/bin/python3", PROBES / "librdkafka.py"]))
 
     @unittest.skipUnless(FULL, "it starts a JVM")
     def test_the_java_client_logs_in(self):

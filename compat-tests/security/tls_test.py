@@ -1,5 +1,6 @@
 """TLS listeners: stores, versions, client certificates, reloading and the data path."""
 
+import concurrent.futures
 import contextlib
 import pathlib
 import random
@@ -149,7 +150,9 @@ class Tls(unittest.TestCase):
         with SecureBroker() as broker:
             damaged, polite = self.connect(broker), self.connect(broker)
             socket.socket.sendall(damaged.socket, b"\x17\3\3\0\x20" + bytes(32))
-            self.assertFalse(damaged.is_served())
+            # In a thread of its own, because Python leaves the error in OpenSSL's queue, where unwrap() would find it.
+            with concurrent.futures.ThreadPoolExecutor(1) as thread:
+                self.assertFalse(thread.submit(damaged.is_served).result())
             self.assertTrue(polite.is_served())
             self.assertEqual(polite.socket.unwrap().recv(1), b"")
 

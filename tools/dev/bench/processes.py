@@ -14,6 +14,7 @@ import time
 from collections.abc import Callable, Iterable, Sequence
 from typing import IO, Self
 
+from harness import pidfd
 from harness.broker import PROGRAM
 from harness.server_process import clean_environment
 
@@ -56,7 +57,7 @@ class Child:
         self._output, self._errors = tempfile.TemporaryFile(), tempfile.TemporaryFile()
         self.process = subprocess.Popen([str(word) for word in command], stdin=subprocess.PIPE, stdout=self._output, stderr=self._errors, bufsize=0,
                                         env=clean_environment(), preexec_fn=die_with_parent)
-        self._pidfd = os.pidfd_open(self.process.pid)
+        self._pidfd = pidfd.open_process(self.process.pid)
 
     def errors(self) -> str:
         return _text_of(self._errors)
