@@ -13,7 +13,8 @@ endfunction()
 
 braid_ask_gcc(braid_gcc_version -dumpfullversion)
 if(braid_gcc_version VERSION_LESS 16)
-  message(FATAL_ERROR "Braid needs GCC 16 or later, and ${BRAID_GXX} is ${braid_gcc_version}. See docs/guides/installation.md#from-source-with-cmake")
+  message(FATAL_ERROR "Braid needs GCC 16 or later, and ${BRAID_GXX} is ${braid_gcc_version}. A build folder keeps its first compiler, so delete it after "
+    "installing another. See docs/guides/installation.md#from-source-with-cmake")
 endif()
 
 # A libstdc++ that was configured for an old glibc, such as conda-forge's, turns every timed wait into a deadline on the wall clock.
@@ -36,12 +37,12 @@ endif()
 # Programs load copies of these libraries, and the packages carry them. Static linking would not do, because the system's C++ libraries
 # would load the older runtime beside it.
 if(NOT BRAID_GCC_FOLDER MATCHES "^/usr/lib")
-  set(braid_gcc_runtime_folder ${PROJECT_BINARY_DIR}/lib/braid)
+  set(braid_gcc_runtime_folder ${PROJECT_BINARY_DIR}/gcc_runtime_libraries)  # at least as long as the path that replaces it on installation
   file(MAKE_DIRECTORY ${braid_gcc_runtime_folder})
   foreach(name libstdc++.so.6 libgcc_s.so.1)
     braid_ask_gcc(library -print-file-name=${name})
-    execute_process(COMMAND ${CMAKE_STRIP} --strip-unneeded -o ${PROJECT_BINARY_DIR}/lib/${name} ${library} COMMAND_ERROR_IS_FATAL ANY)
-    file(RENAME ${PROJECT_BINARY_DIR}/lib/${name} ${braid_gcc_runtime_folder}/${name})  # running programs keep their copy
+    execute_process(COMMAND ${CMAKE_STRIP} --strip-unneeded -o ${PROJECT_BINARY_DIR}/${name} ${library} COMMAND_ERROR_IS_FATAL ANY)
+    file(RENAME ${PROJECT_BINARY_DIR}/${name} ${braid_gcc_runtime_folder}/${name})  # running programs keep their copy
   endforeach()
   # CMAKE_BUILD_RPATH would end the path with an empty entry, which makes the loader search the working directory.
   add_link_options(LINKER:-rpath,${braid_gcc_runtime_folder})

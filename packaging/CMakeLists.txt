@@ -2,7 +2,7 @@
 install(TARGETS braid RUNTIME DESTINATION bin)
 if(braid_gcc_runtime_folder)
   install(CODE [[file(RPATH_SET FILE "$ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}/bin/braid" NEW_RPATH "$ORIGIN/../lib/braid")]])
-  install(DIRECTORY ${braid_gcc_runtime_folder} DESTINATION lib)
+  install(DIRECTORY ${braid_gcc_runtime_folder}/ DESTINATION lib/braid)
   install(FILES /usr/share/doc/libstdc++6/copyright DESTINATION share/doc/braid RENAME copyright.gcc OPTIONAL)  # all versions have these terms
 endif()
 install(FILES braid.1 DESTINATION share/man/man1)

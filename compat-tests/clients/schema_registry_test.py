@@ -18,16 +18,7 @@ from harness.server_process import ServerProcess, reserve_port
 PAGE = (pathlib.Path(__file__).resolve().parents[2] / "docs/guides/schema_registry.md").read_text()
 INSTALL, START, PROGRAM = re.findall(r"^```\w+\n(.*?)^```$", PAGE, re.DOTALL | re.MULTILINE)
 SETTINGS = {"offsets.topic.num.partitions": 1, "group.initial.rebalance.delay.ms": 0}
-JAVA_RELEASE_MIN = 21
 RUN_SECONDS = 300
-
-
-def recent_java() -> pathlib.Path:
-    """Debian 12's default Java is too old for the registry."""
-    for release in sorted(pathlib.Path("/usr/lib/jvm").glob("*/release")):
-        if (version := re.search(r'JAVA_VERSION="(\d+)', release.read_text())) and int(version[1]) >= JAVA_RELEASE_MIN:
-            return release.parent / "bin/java"
-    raise fetched.NotRun(f"/usr/lib/jvm has no Java {JAVA_RELEASE_MIN} or later")
 
 
 def installed() -> pathlib.Path:
@@ -56,7 +47,7 @@ class Registry(ServerProcess):
         return re.sub("|".join(self.ports), lambda port: str(self.ports[port[0]]), text)
 
     def command(self) -> list[str]:
-        return ["sh", "-c", f"exec {recent_java()} {self.with_ports(START).removeprefix('java ')}"]
+        return ["sh", "-c", f"exec {self.with_ports(START)}"]
 
     def get(self, path: str) -> Any:
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -98,7 +89,7 @@ class Recipe(unittest.TestCase):
 
 if __name__ == "__main__":
     try:
-        recent_java()
+        fetched.needs("java")
         installed()
     except fetched.NotRun as why:
         print(f"not run: {why}")

@@ -131,8 +131,11 @@ class DataDirectory(unittest.TestCase):
         self.assertEqual({(path.stat().st_uid, path.stat().st_gid) for path in self.data.rglob("*")}, {(NOBODY, NOBODY)})
         queue = self.shard / "consumequeue/t/0" / ("0" * 20)
         os.chown(queue, 0, 0)
-        refused = subprocess.run([shutil.copy(PROGRAM, self.root), *self.serve], user=NOBODY, group=NOBODY, extra_groups=[], env=clean_environment(),
-                                 capture_output=True, text=True, timeout=PATIENCE_SECONDS, check=False)
+        for library in pathlib.Path(PROGRAM).resolve().parent.glob("gcc_runtime_libraries/*"):  # this user may be unable to enter the checkout
+            shutil.copy(library, self.root)
+        refused = subprocess.run([shutil.copy(PROGRAM, self.root), *self.serve], user=NOBODY, group=NOBODY, extra_groups=[],
+                                 env=clean_environment({"LD_LIBRARY_PATH": str(self.root)}), capture_output=True, text=True, timeout=PATIENCE_SECONDS,
+                                 check=False)
         self.assertEqual(refused.returncode, 1)
         self.assertIn(f"access to {queue}, which belongs to uid 0", refused.stderr)
 

@@ -4,6 +4,7 @@ import math
 import os
 import pathlib
 import re
+import shutil
 import sys
 from collections.abc import Iterator
 
@@ -69,8 +70,9 @@ def compile_jobs(system: pathlib.Path = SYSTEM) -> int:
 
 
 def environment() -> dict[str, str]:
-    """The same limit for scripts, Cargo and Go."""
-    return dict.fromkeys((VARIABLE, "CARGO_BUILD_JOBS", "GOMAXPROCS"), str(compile_jobs()))
+    """The same limit for scripts, Cargo and Go. Other projects' code loads the system's libstdc++, so it cannot use the GCC that ./dev fetched."""
+    compiler = {"CXX": "/usr/bin/g++"} if "/braid/toolchain/" in (shutil.which("g++") or "") else {}
+    return dict.fromkeys((VARIABLE, "CARGO_BUILD_JOBS", "GOMAXPROCS"), str(compile_jobs())) | compiler
 
 
 def main(system: pathlib.Path = SYSTEM) -> None:

@@ -6,6 +6,8 @@ import shutil
 import subprocess
 import sys
 
+from harness import fetched
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 FOLDER = ROOT / "build/python"
 REQUIREMENTS = ROOT / "compat-tests/requirements.txt"
@@ -13,9 +15,10 @@ INSTALL_SECONDS = 900
 
 
 def create(version: str) -> None:
-    interpreter = shutil.which(f"python{version}")
-    if interpreter is None:
-        sys.exit(f"the tests need python{version} on the PATH, as .python-version says")
+    try:
+        interpreter = shutil.which(f"python{version}") or str(fetched.conda_prefix(f"python={version}") / "bin/python3")
+    except fetched.NotRun as reason:
+        sys.exit(f"the tests need python{version}, as .python-version says, and it is not on the PATH: {reason}")
     print(f"installing {REQUIREMENTS.relative_to(ROOT)} into {FOLDER.relative_to(ROOT)}", file=sys.stderr)
     for command in ([interpreter, "-m", "venv", "--clear", FOLDER],
                     [FOLDER / "bin/pip", "install", "--quiet", "--disable-pip-version-check", "--only-binary", ":all:", "-r", REQUIREMENTS]):

@@ -1,7 +1,6 @@
 """The records that are written: each is another one, with every kind of key, header and time."""
 
 KEYS = (None, "", "key", "\x00\xff\n")
-# Without null values: Debian's confluent-kafka loses a reference to None with each that it reads, and aborts when none is left.
 HEADERS = ([], [["h", "1"]], [["h", ""], ["other", "\x01\xfe"], ["h", "again"]])
 STEPS_MS = (0, 5000, 17, 900)  # times go up and down
 

@@ -75,7 +75,7 @@ class Dev(unittest.TestCase):
             if body is not None:
                 (folder / name).write_text(f"#!/bin/sh\n{body}\n")
                 (folder / name).chmod(0o755)
-        for name in ("bash", "cat", "dirname", "env", "head", "mkdir", "rm", "sed", "sort"):
+        for name in ("bash", "cat", "dirname", "env", "flock", "head", "mkdir", "rm", "sed", "sort"):
             (folder / name).symlink_to(shutil.which(name, path=os.defpath))
         ended = subprocess.run([folder / "dev", *command.split()], capture_output=True, text=True, check=False, env={"PATH": str(folder), **variables})
         return ended, (folder / "calls").read_text()

@@ -22,7 +22,7 @@ NOT_RUN = 77
 # Debian's versions are too old for some clients, so ./dev test uses the machine's own, and skips their tests if there are none.
 # It also skips the check with promtool until ./dev full has installed that. Debian has no micromamba, without which MinIO and Garage are skipped.
 OPTIONAL_PROGRAMS = {"go", "java", "javac", "keytool", "mvn", "node", "npm", "cargo", "promtool", "micromamba"}
-TOOLCHAIN = "$HOME/.cache/braid/toolchain/bin"  # what ./dev fetches
+FETCHED = "$HOME/.cache/braid/toolchain/bin:$PWD/build/python/bin"  # what ./dev fetches
 # Only `./dev full` runs these, after it has installed FULL_PACKAGES.
 FULL_ONLY = {ROOT / "compat-tests/installation" / name
              for name in ("container_image_test.py", "container_network.py", "deployment_test.py", "image_builder.py",
@@ -30,8 +30,6 @@ FULL_ONLY = {ROOT / "compat-tests/installation" / name
                           "chart_test.py", "helm_chart.py", "kubernetes_guest.py", "docker_guest.py", "registry_packages_test.py")}
 FULL_ONLY |= set(ROOT.glob("compat-tests/installation/arm64_*.py")) | {ROOT / "compat-tests/harness/host_network.py"}
 FULL_ONLY.add(ROOT / "compat-tests/clients/slow_reader_test.py")
-# Only `./dev coverage` runs this, after it has installed gcovr.
-COVERAGE_ONLY = ROOT / "tools/dev/tidy/coverage.py"
 DPKG_OPTIONS = "".join(f"path-exclude /usr/share/{folder}/*\n" for folder in ("doc", "man", "info", "locale"))
 
 
@@ -44,7 +42,7 @@ class CleanRoot:
         shutil.copytree(ROOT, folder / "root/braid", ignore=lambda parent, _: ["build", ".git"] if pathlib.Path(parent) == ROOT else [])
 
     def run(self, script: str, stdin: str = "") -> str:
-        ended = subprocess.run(debian_root.command(self.folder, f"cd braid; PATH=$PATH:{TOOLCHAIN}; {script}"), input=stdin, stdout=subprocess.PIPE,
+        ended = subprocess.run(debian_root.command(self.folder, f"cd braid; PATH=$PATH:{FETCHED}; {script}"), input=stdin, stdout=subprocess.PIPE,
                                stderr=subprocess.STDOUT, text=True, check=False)
         if ended.returncode != 0 and "Failed to fetch" in ended.stdout:
             raise NotRun(f"apt cannot reach its mirror: {ended.stdout[-500:]}")
@@ -86,7 +84,7 @@ def check_build(root: CleanRoot, build: Build) -> None:
 
 def check_tests(root: CleanRoot, build: Build) -> None:
     sources = [file for folder in ROOT.iterdir() if folder.is_dir() and folder.name != "build" for file in folder.rglob("*.py")]
-    sources = [file for file in sources if file not in FULL_ONLY and file != COVERAGE_ONLY]
+    sources = [file for file in sources if file not in FULL_ONLY]
     files, modules = build.files_of("all"), imported_modules(sources)
     programs = called_programs(sources, root.host)
     assert {"kcat", "java", "strace"} <= set(programs) and modules, "the search for programs and modules is broken"

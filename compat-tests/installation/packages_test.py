@@ -101,7 +101,7 @@ class Packages(unittest.TestCase):
     def test_the_deb_serves_and_declares_its_libraries_and_configuration(self):
         self.expect_installed(self.root / "usr")
         self.assertLessEqual({"libzstd1", "ca-certificates"}, set(re.split(r"[,\s]+", output("dpkg-deb", "--field", self.deb, "Depends"))))
-        self.assertEqual({path.name for path in self.root.rglob("*.so*")}, {path.name for path in BUILD.glob("lib/braid/*")})
+        self.assertEqual({path.name for path in self.root.rglob("*.so*")}, {path.name for path in BUILD.glob("gcc_runtime_libraries/*")})
         config = (self.root / "DEBIAN/conffiles").read_text().strip()
         self.assertTrue((self.root / config.lstrip("/")).is_file())
         self.assertIn(f"ExecStart=braid serve {config}\n", (self.root / "usr/lib/systemd/system/braid.service").read_text())
