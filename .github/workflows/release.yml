@@ -66,7 +66,7 @@ jobs:
         with:
           fetch-depth: 0  # the program names the last commit that changed its sources
           persist-credentials: false
-      - name: Install micromamba, with which ./dev fetches its toolchain
+      - name: Install micromamba, which fetches the toolchain
         uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

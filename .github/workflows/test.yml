@@ -32,7 +32,7 @@ jobs:
         with:
           fetch-depth: 0  # clang-tidy checks the files that changed since its last pass
           persist-credentials: false
-      - name: Install micromamba, with which ./dev fetches its toolchain
+      - name: Install micromamba, which fetches the toolchain
         uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -42,7 +42,7 @@ class CleanRoot:
         shutil.copytree(ROOT, folder / "root/braid", ignore=lambda parent, _: ["build", ".git"] if pathlib.Path(parent) == ROOT else [])
 
     def run(self, script: str, stdin: str = "") -> str:
-        ended = subprocess.run(debian_root.command(self.folder, f"cd braid; PATH=$PATH:{FETCHED}; {script}"), input=stdin, stdout=subprocess.PIPE,
+        ended = subprocess.run(debian_root.command(self.folder, f"cd braid; PATH={FETCHED}:$PATH; {script}"), input=stdin, stdout=subprocess.PIPE,
                                stderr=subprocess.STDOUT, text=True, check=False)
         if ended.returncode != 0 and "Failed to fetch" in ended.stdout:
             raise NotRun(f"apt cannot reach its mirror: {ended.stdout[-500:]}")
