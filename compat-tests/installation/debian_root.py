@@ -47,6 +47,10 @@ def create(root: pathlib.Path, suite: str) -> None:
     ended = subprocess.run(["debootstrap", "--variant=minbase", suite, root], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
     if ended.returncode != 0:
         raise NotRun(f"debootstrap failed: {ended.stdout[-500:]}")
+    sources = root / "etc/apt/sources.list"
+    mirror = sources.read_text().split()[1]
+    # As in an installed system. Debian 12 has clang 22 only among its security updates.
+    sources.write_text(f"deb {mirror} {suite} main\ndeb {mirror}-security {suite}-security main\n")
     for setting in map(pathlib.Path, HOST_SETTINGS):
         for path in setting.glob("*") if setting.is_dir() else [setting]:
             if path.is_file() and b"Invoke" not in path.read_bytes():  # apt hooks call programs that the root lacks
