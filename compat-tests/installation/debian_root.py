@@ -55,6 +55,7 @@ def create(root: pathlib.Path, suite: str) -> None:
         for path in setting.glob("*") if setting.is_dir() else [setting]:
             if path.is_file() and b"Invoke" not in path.read_bytes():  # apt hooks call programs that the root lacks
                 subprocess.run(["install", "-D", "-m", "644", path, root / path.relative_to("/")], check=True)
+    (root / "etc/pip.conf").write_text("[global]\ncert = /etc/ssl/certs/ca-certificates.crt\n")  # conda-forge's Python has a list of its own
     (root / "etc/apt/apt.conf.d/80retries").write_text('Acquire::Retries "3";\nAcquire::Languages "none";\n')
 
 
