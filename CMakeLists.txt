@@ -55,6 +55,9 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(braid_flags INTERFACE -Wno-maybe-uninitialized -Wno-dangling-pointer -Wno-mismatched-new-delete)
   # In a unity build g++ takes every source file for a header, and warns about its anonymous namespaces.
   target_compile_options(braid_flags INTERFACE -Wno-subobject-linkage)
+else()
+  # clang reports std::aligned_storage in Boost 1.81, __COUNTER__ in Google Benchmark, and harmless virtual destructors of final classes.
+  target_compile_options(braid_flags INTERFACE -Wno-deprecated-declarations -Wno-c2y-extensions -Wno-unnecessary-virtual-specifier)
 endif()
 
 include(cmake/build_speed.cmake)
