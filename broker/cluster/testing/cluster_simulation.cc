@@ -2,14 +2,12 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <chrono>
 
 #include "broker/cluster/testing/cluster_audit.h"
 #include "broker/cluster/testing/cluster_faults.h"
 #include "broker/cluster/testing/cluster_load.h"
 #include "broker/directories/testing/machine/journal.h"
-#include "broker/replication/machine/limits.h"
 
 namespace braid::broker {
 namespace {
@@ -25,18 +23,6 @@ void run_load_for(SimulatedCluster& cluster, std::chrono::seconds duration) {
   pass_time(duration);
 }
 
-/// Whether a disk stays slow a little longer than another broker's. Brokers report their longest recent wait, so it
-/// later seems to be the only slow one, although it has recovered by then.
-bool outlasts_a_bad_disk(const FaultPlan& plan) {
-  using enum ClusterFaultKind;
-  return std::ranges::any_of(plan.faults, [&](const ClusterFault& slow) {
-    return slow.kind == kSlowDisk && std::ranges::any_of(plan.faults, [&](const ClusterFault& other) {
-             return (other.kind == kSlowDisk || other.kind == kHungDisk) && other.broker != slow.broker &&
-                    other.end < slow.end && slow.end - other.end < 2 * kLatencyPeriod;
-           });
-  });
-}
-
 void run_load_with_faults(SimulatedCluster& cluster, const FaultPlan& plan) {
   ClusterFaults faults(cluster, plan);
   if (plan.faults.front().is_long()) {
@@ -46,7 +32,6 @@ void run_load_with_faults(SimulatedCluster& cluster, const FaultPlan& plan) {
   const ClusterLoad load(cluster);
   faults.inject();
   poll_until([&] { return cluster.progress.has_resumed() || has_violations(); }, kResumeWaitMax);
-  if (outlasts_a_bad_disk(plan)) cluster.client.sleep(2 * kLatencyPeriod);
   audit_calm(cluster);
 }
 

@@ -66,6 +66,8 @@ inline constexpr int kSlowMemory = 200;
 inline constexpr int kSlowImpairmentDelay = 3;
 /// A broker reports its longest wait of one to two such periods. A report is valid for one.
 inline constexpr std::chrono::seconds kLatencyPeriod{3};
+/// A slow log that has had only quick waits for this long reports those instead, although it still counts as slow.
+inline constexpr std::chrono::milliseconds kQuickAgainTime{500};
 
 /// A slow broker takes long to store metadata, so it gets this multiple of the usual time before it counts as outdated.
 inline constexpr int kSlowGraceFactor = 10;

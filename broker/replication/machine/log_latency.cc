@@ -16,7 +16,9 @@ bool LogLatency::advance(const Sample& sample, Duration elapsed, const Peers& pe
   const bool was_waiting = previous_.awaited > previous_.reached;
   const bool is_waiting_slowly = was_waiting && time_wait(sample, elapsed, peers.fastest);
   const bool is_long = was_waiting && is_slow(wait_, peers.fastest);
-  if (was_waiting && sample.reached != previous_.reached) {
+  const bool has_wait_ended = was_waiting && sample.reached != previous_.reached;
+  track_quick_waits(has_wait_ended, elapsed);
+  if (has_wait_ended) {
     age_ = Duration{};
     was_long_ = is_long && sample.has_shared_bytes;
   }
@@ -28,7 +30,21 @@ bool LogLatency::advance(const Sample& sample, Duration elapsed, const Peers& pe
   return slow_ != before;
 }
 
-std::optional<LogLatency::Duration> LogLatency::recent() const { return std::max(peaks_.front(), peaks_.back()); }
+std::optional<LogLatency::Duration> LogLatency::recent() const {
+  const std::optional<Duration> peak = std::max(peaks_.front(), peaks_.back());
+  const bool is_quick_again = slow_.count() > 0 && quick_peak_ && quick_time_ >= kQuickAgainTime;
+  return is_quick_again ? std::min(peak, quick_peak_) : peak;
+}
+
+void LogLatency::track_quick_waits(bool has_wait_ended, Duration elapsed) {
+  quick_time_ += elapsed;
+  if (2 * wait_ >= kSlowLatencyMin) {
+    quick_time_ = {};
+    quick_peak_.reset();
+  } else if (has_wait_ended) {
+    quick_peak_ = std::max(quick_peak_.value_or(wait_), wait_);
+  }
+}
 
 bool LogLatency::time_wait(const Sample& sample, Duration elapsed, std::optional<Duration> fastest_peer) {
   wait_ += elapsed;

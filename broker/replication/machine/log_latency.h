@@ -31,7 +31,8 @@ class LogLatency {
   /// have become just as slow without noticing. Returns whether slow() has changed.
   bool advance(const Sample& sample, Duration elapsed, const Peers& peers, Duration slow_time);
 
-  /// The longest recent wait, including the current one. Empty if the log has been idle.
+  /// The longest recent wait, including the current one. Empty if the log has been idle. A slow log that is quick
+  /// again leaves out its earlier waits, so that no leader drops it from an ISR because of them.
   std::optional<Duration> recent() const;
   /// The time since a wait last ended.
   std::optional<Duration> age() const { return age_; }
@@ -43,6 +44,7 @@ class LogLatency {
  private:
   /// Returns whether the wait that was in progress is slow.
   bool time_wait(const Sample& sample, Duration elapsed, std::optional<Duration> fastest_peer);
+  void track_quick_waits(bool has_wait_ended, Duration elapsed);
   bool is_slow(Duration delay, std::optional<Duration> fastest_peer) const;
   void judge(bool is_waiting_slowly, Duration elapsed, const Peers& peers, Duration slow_time);
 
@@ -52,6 +54,8 @@ class LogLatency {
   std::array<std::optional<Duration>, 2> peaks_;  // of the current period and the one before
   Duration period_age_{0};
   std::optional<Duration> age_;
+  Duration quick_time_{0};              // since a wait was last long enough to keep a log slow
+  std::optional<Duration> quick_peak_;  // of the waits that have ended in that time
   Duration slow_total_{0};
   int slow_waits_ = 0;  // in `slow_total_`, up to kSlowWaitsMin
   Duration normal_{0};  // how long the log has worked normally

@@ -65,6 +65,27 @@ TEST(LogLatency, APeerThatWasFastOnlyEarlierMakesNoLogSlow) {
   EXPECT_LT(log.run(10s, 2s), 1s);
 }
 
+TEST(LogLatency, ASlowLogReportsItsRecoveryWithinASecondAndARelapseAtOnce) {
+  TimedLog log;
+  log.run(10s, 2s);
+  log.run(2s, 2s);
+  log.run(400ms, 20ms);
+  EXPECT_GE(log.latency.recent(), 1s);
+  log.run(400ms, 20ms);
+  EXPECT_TRUE(log.is_slow());
+  EXPECT_EQ(log.latency.recent(), 20ms);
+  log.run(200ms, 2s);
+  EXPECT_GE(log.latency.recent(), 1s);
+}
+
+TEST(LogLatency, ALogThatIsNotSlowKeepsReportingALongWait) {
+  TimedLog log;
+  log.run(1500ms, 1s);
+  log.run(1s, 20ms);
+  EXPECT_FALSE(log.is_slow());
+  EXPECT_GT(log.latency.recent(), 900ms);
+}
+
 TEST(LogLatency, AWaitThatTurnsOutToHaveWrittenAMoveDoesNotCount) {
   LogLatency latency;
   for (std::int64_t position = 0; position < 20; ++position) {

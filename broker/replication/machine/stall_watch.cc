@@ -30,7 +30,11 @@ void StallWatch::advance(std::chrono::nanoseconds elapsed) {
 DiskLatencies StallWatch::latencies() const {
   DiskLatencies all = context_.table.latencies();
   const auto stall = stall_.count() > 0 ? std::optional(stall_) : std::nullopt;
-  all.fsync_ms = std::max({all.fsync_ms, to_latency_ms(stall), to_latency_ms(probe_latency_.recent())});
+  // The later fsyncs of a slow log show whether it has recovered, which a finished probe would hide.
+  const bool is_probe_outdated = context_.table.has_slow_log() && probes_.reached == probes_.awaited &&
+                                 all.fsync_age_ms >= 0 && all.fsync_age_ms < to_latency_ms(probe_latency_.age());
+  const auto probe = is_probe_outdated ? std::nullopt : probe_latency_.recent();
+  all.fsync_ms = std::max({all.fsync_ms, to_latency_ms(stall), to_latency_ms(probe)});
   all.fsync_age_ms = lower_age_ms(all.fsync_age_ms, to_latency_ms(probe_latency_.age()));
   return all;
 }
