@@ -58,6 +58,7 @@ void ClusterFaults::skip_long_fault() {
     cluster_.calendar.broker_stopped();
     cluster_.calendar.skip(std::chrono::milliseconds(kLongFaultDuration).count());
     cluster_.calendar.broker_starts();
+    for (const auto& [id, machine] : cluster_.machines) down_since_outage_.insert(id);
   }
 }
 
@@ -131,6 +132,10 @@ void ClusterFaults::apply_faults_at(std::chrono::milliseconds time) {
   }
   cluster_.etcd.set_has_leader(!has_etcd_outage);
   for (auto& [id, machine] : cluster_.machines) machine.set_state(states[id]);
+  for (const auto& [id, state] : states) {
+    if (state.is_down || down_since_outage_.erase(id) == 0 || state.clock_error != kClockBehindError) continue;
+    cluster_.calendar.measure_gap_short(std::chrono::milliseconds(-kClockBehindError).count());
+  }
 }
 
 void ClusterFaults::apply(const ClusterFault& fault, std::map<HostId, MachineState>& states) {

@@ -30,6 +30,7 @@ class ClusterFaults {
   SimulatedCluster& cluster_;
   const FaultPlan& plan_;
   std::list<SimulatedProcess> operators_;
+  std::set<HostId> down_since_outage_;
 };
 
 }  // namespace braid::broker

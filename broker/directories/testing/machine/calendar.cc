@@ -42,6 +42,11 @@ void Calendar::skip(std::int64_t duration_ms) {
     gaps_.push_back({duration_ms, uptime_ms(), started_at_ms_ ? 0 : uptime_ms() - saved_at_uptime_ms_});
 }
 
+void Calendar::measure_gap_short(std::int64_t error_ms) {
+  protocol::check(!gaps_.empty() && error_ms <= kCalendarJumpGapMs, "the correction is too small to be a gap");
+  gaps_.back().unmeasured_ms = error_ms;
+}
+
 void Calendar::set_ahead(std::int64_t duration_ms) {
   error_ms_ = duration_ms;
   skip(duration_ms);
@@ -59,7 +64,7 @@ std::int64_t Calendar::may_expire_until_ms(std::int64_t retention_ms) const {
   const std::int64_t wait_ms = std::min(grace_ms_, retention_ms);
   std::int64_t until_ms = virtual_wall_now().milliseconds - retention_ms;
   for (const Gap& gap : gaps_)
-    if (uptime_ms() - gap.at_uptime_ms < wait_ms) until_ms -= gap.duration_ms;
+    if (uptime_ms() - gap.at_uptime_ms < wait_ms) until_ms -= gap.duration_ms - gap.unmeasured_ms;
   for (const Mistake& mistake : mistakes_)
     if (mistake.lasted_ms >= wait_ms) until_ms = std::max(until_ms, mistake.corrected_at_ms + kCalendarNoticeMs);
   return until_ms;

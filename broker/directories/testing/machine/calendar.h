@@ -27,6 +27,9 @@ class Calendar {
   void skip(std::int64_t duration_ms);
   /// Some brokers of a cluster may leave this much more time out of the ages, until their wait is over.
   void tolerate_gap(std::int64_t duration_ms) { gaps_.push_back({0, uptime_ms(), duration_ms}); }
+  /// A broker measures the last gap too short by this much. Correcting its clock is no gap, so that part counts at
+  /// once.
+  void measure_gap_short(std::int64_t error_ms);
   /// Only the broker's clock moves forward, until correct().
   void set_ahead(std::int64_t duration_ms);
   void correct();
@@ -41,6 +44,7 @@ class Calendar {
     std::int64_t duration_ms = 0;
     std::int64_t at_uptime_ms = 0;
     std::int64_t unsaved_ms = 0;  // the uptime before a crash, which the broker cannot tell from the downtime
+    std::int64_t unmeasured_ms = 0;
   };
   /// A wrong clock that was corrected.
   struct Mistake {
