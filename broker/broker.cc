@@ -251,7 +251,8 @@ std::string Broker::Wiring::join_cluster() {
   std::string problem = run_step(cluster_->register_broker());
   if (problem.empty() && !shutdown_.is_stopping())
     cluster_->start(
-        loops_, [this](bool serves) { network_.set_serving(serves); }, [this] { network_.force_reconnects(); });
+        loops_, [this](bool serves) { network_.set_serving(serves); },
+        [this](bool aborts) { network_.force_reconnects(aborts); });
   return problem;
 }
 

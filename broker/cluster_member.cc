@@ -110,7 +110,7 @@ asio::awaitable<std::string> ClusterMember::register_broker() {
 }
 
 void ClusterMember::start(EventLoops& loops, std::function<void(bool)> set_serving,
-                          std::function<void()> force_reconnects) {
+                          std::function<void(bool)> force_reconnects) {
   replication_.on_contacts(
       [this](const PeerContacts& contacts) { service_.report_peers(contacts.silent(), contacts.is_isolated()); });
   replication_.on_clock([this](BrokerId peer, const StreamClock& report) {
@@ -133,7 +133,8 @@ void ClusterMember::start(EventLoops& loops, std::function<void(bool)> set_servi
     logins_.update(*parts_.metadata.image()->cluster);
     const ReplicatorHealth& health = replication_.health();
     service_.report_impaired(health.is_impaired);
-    if (std::exchange(reconnect_count_, health.reconnect_count) != health.reconnect_count) reconnect();
+    if (std::exchange(reconnect_count_, health.reconnect_count) != health.reconnect_count)
+      reconnect(parts_.directories.disk_state() == DiskState::kHung);
   });
   // With a block of ids in hand, new idempotent producers can start while etcd is down.
   asio::co_spawn(loops.first(), parts_.producer_ids.reserve_block(), asio::detached);

@@ -32,8 +32,9 @@ class ClusterMember {
   /// The listeners are bound, so their ports are known, but they do not accept yet.
   boost::asio::awaitable<std::string> register_broker();
   /// `set_serving` is called periodically, with false while the broker has withdrawn from the cluster.
-  /// `force_reconnects` is called at intervals while its metadata may be outdated.
-  void start(EventLoops& loops, std::function<void(bool)> set_serving, std::function<void()> force_reconnects);
+  /// `force_reconnects` is called at intervals while its metadata may be outdated, with true while its disk is hung,
+  /// because a response that waits for the disk would keep the client here.
+  void start(EventLoops& loops, std::function<void(bool)> set_serving, std::function<void(bool)> force_reconnects);
 
   std::vector<std::string_view> unready_reasons();
   std::vector<std::string_view> restart_risks() const { return service_.restart_risks(); }

@@ -146,11 +146,17 @@ void ConnectionSet::drain() {
   report_if_drained();
 }
 
-void ConnectionSet::force_reconnects() {
+void ConnectionSet::force_reconnects(bool aborts) {
   const protocol::Instant latest = clock_.now() - kReconnectAgeMin;
   const std::vector<std::shared_ptr<Connection>> all(connections_.begin(), connections_.end());
-  for (const auto& connection : all)
-    if (connection->opened_at() <= latest) connection->drain("the broker's metadata may be outdated");
+  for (const auto& connection : all) {
+    if (connection->opened_at() > latest) continue;
+    if (aborts) {
+      connection->abort("the broker's metadata may be outdated, and its disk is hung");
+    } else {
+      connection->drain("the broker's metadata may be outdated");
+    }
+  }
 }
 
 void ConnectionSet::log_undrained() const {

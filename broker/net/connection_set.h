@@ -42,8 +42,9 @@ class ConnectionSet {
   void drain();
   /// Names the connections that are still open, up to kLoggedUndrainedConnectionsMax.
   void log_undrained() const;
-  /// Closes each connection of at least kReconnectAgeMin once its responses are sent, and keeps accepting new ones.
-  void force_reconnects();
+  /// Closes each connection of at least kReconnectAgeMin once its responses are sent, or at once if it `aborts`. It
+  /// keeps accepting new ones.
+  void force_reconnects(bool aborts);
   /// Closes all at once.
   void abort();
   /// Closes the connections that have been idle longest, within kEvictedConnectionsMax and kEvictionIdleMin.

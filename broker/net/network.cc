@@ -157,8 +157,9 @@ void Network::set_serving(bool serves) {
   for (std::size_t i = 0; i < sets_.size(); ++i) post_to(loops_[i], [&set = *sets_[i]] { set.abort(); });
 }
 
-void Network::force_reconnects() {
-  for (std::size_t i = 0; i < sets_.size(); ++i) post_to(loops_[i], [&set = *sets_[i]] { set.force_reconnects(); });
+void Network::force_reconnects(bool aborts) {
+  for (std::size_t i = 0; i < sets_.size(); ++i)
+    post_to(loops_[i], [&set = *sets_[i], aborts] { set.force_reconnects(aborts); });
 }
 
 void Network::close_listeners() {

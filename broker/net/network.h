@@ -31,8 +31,8 @@ class Network {
   void start();
   /// While it does not serve, it closes all connections, including new ones.
   void set_serving(bool serves);
-  /// Makes clients reconnect, which also refreshes their metadata. No request loses its response.
-  void force_reconnects();
+  /// Makes clients reconnect, which also refreshes their metadata. Unless it `aborts`, no request loses its response.
+  void force_reconnects(bool aborts);
 
   std::span<const std::unique_ptr<Listener>> listeners() const { return listeners_; }
   /// Null without TLS.

@@ -82,6 +82,7 @@ class ClusterSimulationCase : public testing::TestWithParam<KnownCase> {};
 INSTANTIATE_TEST_SUITE_P(
     Known, ClusterSimulationCase,
     testing::Values(KnownCase{"isolated_coordinator", 22, {kCutFromBoth}},
+                    KnownCase{"hung_disk_at_an_isolated_broker", 582411570, {kCutFromBoth, kHungDisk}, 3},
                     KnownCase{"empty_disk_after_long_outage", 144, {kLongOutage, kEmptiedDisk}},
                     KnownCase{"slow_clock_after_long_outage", 1082273755, {kLongOutage, kClockBehind}},
                     KnownCase{"return_after_long_absence", 6, {kLongAbsence}},
