@@ -75,8 +75,15 @@ void AgeClock::join(const std::vector<Jump>& gaps) {
   forget_finished();
 }
 
+// The present clock is known to be right, so a setback after a gap was its correction. If it stayed a setback, a jump
+// to the same wrong time would count as the correction, and get no wait.
 void AgeClock::drop_gaps() {
-  std::erase_if(state_.jumps, [](const Jump& jump) { return jump.offset_ms < 0; });
+  std::vector<Jump>& jumps = state_.jumps;
+  const auto first_gap = std::ranges::find_if(jumps, [](const Jump& jump) { return jump.offset_ms < 0; });
+  for (auto later = first_gap; later != jumps.end(); ++later)
+    if (later->offset_ms > kClockStepMsMax)
+      add_correction({later->offset_ms, std::prev(later)->to_ms, now_ms() + later->offset_ms});
+  jumps.erase(first_gap, jumps.end());
 }
 
 void AgeClock::advance(protocol::WallTime wall, protocol::Instant now) {

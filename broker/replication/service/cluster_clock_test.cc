@@ -98,6 +98,23 @@ TEST_F(ClusterClockTest, ABrokerThatReturnsWithAFastClockStopsWaitingWhenThatIsC
   EXPECT_TRUE(expires(3));
 }
 
+TEST_F(ClusterClockTest, ABrokerThatReturnedWithAFastClockWaitsWhenThatJumpsAheadAgain) {
+  stop(3);
+  pass(2 * kDay);
+  machines_[3].error_ms = 30 * kHour;
+  start(3);
+  const std::int64_t wrong_stamp_ms = ages(3).stamp().milliseconds;
+  pass(kSecond);
+  machines_[3].error_ms = 0;
+  pass(kSecond);
+  EXPECT_EQ(ages(3).stamp().milliseconds, ages(3).now_ms());
+  EXPECT_EQ(ages(3).due_ms(wrong_stamp_ms, kDay), wrong_stamp_ms - 30 * kHour + kDay);
+
+  machines_[3].error_ms = 30 * kHour;
+  pass(kSecond);
+  EXPECT_EQ(ages(3).gap_ms(), 30 * kHour);
+}
+
 TEST_F(ClusterClockTest, ACorrectedClockDoesNotMakeAWitnessOfAPeerThatStartedLater) {
   stop_all_for(2 * kDay);
   for (const BrokerId id : {1, 2}) start(id);
