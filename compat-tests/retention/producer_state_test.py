@@ -70,8 +70,9 @@ class ManyProducers(unittest.TestCase):
 
 class FullDisk(ManyProducers):
     def test_writes_resume_after_the_older_half_is_deleted(self) -> None:
-        self.prepare(*((384, 9000) if IS_FULL_RUN else (96, 2000)))
-        self.write(producers=20, batches=6, value_bytes=10)
+        # Half of the records must pay for the deletion's snapshot and for twice the reserve, even if the broker keeps both checkpoints.
+        self.prepare(*((472, 9000) if IS_FULL_RUN else (116, 2000)))
+        self.write(producers=20, batches=6, value_bytes=80)
         fill(self.disk / "ballast")
         self.assertEqual(until_refused(self.client, "other"), STORAGE_ERROR)
         for name in self.topics:
