@@ -240,7 +240,9 @@ void ClusterService::report_log_wait(bool is_slow, std::chrono::nanoseconds own_
   const std::chrono::nanoseconds wait = std::max(own_wait, backend_.disk_wait());
   const bool becomes_late = should_hand_over && !hand_over_was_late_ && wait >= kLateHandOverWaitFactor * peer_wait &&
                             wait >= std::chrono::milliseconds(image->broker->integer("disk.stall.timeout.ms"));
-  if (!hand_over_is_late_ && !becomes_late) return;
+  // The peers report a finished hand-over long before this broker has stored it.
+  const auto amended = metadata_.applied().amended_image();
+  if (!hand_over_is_late_ && !(becomes_late && leads_a_shared_isr(amended != nullptr ? *amended : *image))) return;
   // Without etcd or another broker, nobody would fence it.
   const bool can_be_fenced = !backend_.error() && holders_.size() > holders_.count(own_.id);
   hand_over_is_late_ = can_be_fenced && shares_an_isr(*image) && is_dispensable(*image);

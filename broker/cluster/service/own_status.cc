@@ -48,6 +48,12 @@ bool shares_an_isr(const MetadataImage& image) {
       image, [&](const PartitionState& state) { return delays_shutdown(state, image.node_id, *image.cluster); });
 }
 
+bool leads_a_shared_isr(const MetadataImage& image) {
+  return any_local_replica(image, [&](const PartitionState& state) {
+    return state.leader == image.node_id && delays_shutdown(state, image.node_id, *image.cluster);
+  });
+}
+
 bool is_dispensable(const MetadataImage& image) {
   return !any_local_replica(
       image, [&](const PartitionState& state) { return !can_go_on_without(state, image.node_id, *image.cluster); });

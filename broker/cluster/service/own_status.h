@@ -19,6 +19,8 @@ bool has_handed_over(const MetadataImage& image);
 bool is_needed_for_writes(const MetadataImage& image);
 /// Whether this broker is in an ISR together with a broker that could take over.
 bool shares_an_isr(const MetadataImage& image);
+/// Whether it is the leader of such an ISR.
+bool leads_a_shared_isr(const MetadataImage& image);
 /// Whether can_go_on_without() holds for all its partitions.
 bool is_dispensable(const MetadataImage& image);
 /// Whether fencing this broker would only take partitions offline, because it leads some and shares no ISR.
