@@ -69,8 +69,11 @@ void AgeClock::inherit(State last_run) {
 bool AgeClock::awaits_peers() const { return std::ranges::any_of(state_.jumps, &Jump::is_unmeasured); }
 
 void AgeClock::join(const std::vector<Jump>& gaps) {
-  std::erase_if(state_.jumps, std::mem_fn(&Jump::is_unmeasured));
-  state_.jumps.insert(state_.jumps.begin(), gaps.begin(), gaps.end());
+  std::vector<Jump> kept = gaps;
+  std::ranges::copy_if(state_.jumps, std::back_inserter(kept),
+                       [](const Jump& jump) { return jump.offset_ms < 0 && !jump.is_unmeasured(); });
+  drop_gaps();  // the peers have confirmed the present clock
+  state_.jumps.insert(state_.jumps.begin(), kept.begin(), kept.end());
   while (state_.jumps.size() > kClockJumpsMax) merge_closest_jumps(state_.jumps);
   forget_finished();
 }

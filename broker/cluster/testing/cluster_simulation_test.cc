@@ -87,6 +87,7 @@ INSTANTIATE_TEST_SUITE_P(
                     KnownCase{"slow_clock_after_long_outage", 1082273755, {kLongOutage, kClockBehind}},
                     KnownCase{"return_after_long_absence", 6, {kLongAbsence}},
                     KnownCase{"fast_clock_twice_after_long_absence", 2575666124, {kClockAhead}, 3},
+                    KnownCase{"long_outage_after_a_fast_clock_on_an_empty_disk", 2646145363, {kLongOutage}, 2},
                     KnownCase{"one_link_after_the_other", 393, {kCutLink, kCutLink}},
                     KnownCase{"hand_over_from_a_slow_disk", 696513756, {kSlowDisk}, 2},
                     KnownCase{"disk_that_has_recovered", 376200643, {kHungDisk, kSlowDisk}, 3},

@@ -276,6 +276,19 @@ TEST_F(ClusterClockTest, AnEmptiedBrokerWithAClockThatIsAheadExpiresNothing) {
   EXPECT_EQ(ages(3).gap_ms(), 0);
 }
 
+TEST_F(ClusterClockTest, AnEmptiedBrokerWhoseFastClockWasCorrectedWaitsAfterALaterOutage) {
+  stop(3);
+  empty(3);
+  machines_[3].error_ms = 30 * kHour;
+  start(3);
+  pass(kSecond);
+  machines_[3].error_ms = 0;
+  pass(kSecond);
+  stop_all_for(50 * kHour);
+  start(3);
+  EXPECT_FALSE(expires(3));
+}
+
 TEST_F(ClusterClockTest, ASuspendedMachineHasNoGapButACorrectedSlowClockHas) {
   machines_[1].is_suspended = true;
   pass(2 * kDay);
