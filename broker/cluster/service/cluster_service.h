@@ -46,7 +46,7 @@ class ClusterService {
   void report_disk(DiskState disk, bool is_shared);
   /// Call it before report_disk(). A broker that should hand over, because it is slow or isolated, also withdraws if
   /// its disk is too slow for that: if a log or the metadata has waited for disk.stall.timeout.ms. It stays if a
-  /// partition needs it, or if the longest wait of any peer is nearly as long.
+  /// partition needs it, if others already lead its partitions, or if the longest wait of any peer is nearly as long.
   void report_log_wait(bool is_slow, std::chrono::nanoseconds own_wait, std::chrono::nanoseconds peer_wait);
   /// `silent` are the live brokers that this one does not hear, and `isolated` says that it hears none.
   void report_peers(BrokerIds silent, bool isolated);
