@@ -69,24 +69,32 @@ void AgeClock::inherit(State last_run) {
 bool AgeClock::awaits_peers() const { return std::ranges::any_of(state_.jumps, &Jump::is_unmeasured); }
 
 void AgeClock::join(const std::vector<Jump>& gaps) {
-  std::vector<Jump> kept = gaps;
-  std::ranges::copy_if(state_.jumps, std::back_inserter(kept),
-                       [](const Jump& jump) { return jump.offset_ms < 0 && !jump.is_unmeasured(); });
-  drop_gaps();  // the peers have confirmed the present clock
-  state_.jumps.insert(state_.jumps.begin(), kept.begin(), kept.end());
+  std::erase_if(state_.jumps, std::mem_fn(&Jump::is_unmeasured));
+  state_.jumps.insert(state_.jumps.begin(), gaps.begin(), gaps.end());
   while (state_.jumps.size() > kClockJumpsMax) merge_closest_jumps(state_.jumps);
   forget_finished();
 }
 
-// The present clock is known to be right, so a setback after a gap was its correction. If it stayed a setback, a jump
-// to the same wrong time would count as the correction, and get no wait.
-void AgeClock::drop_gaps() {
+// If such a jump stayed a setback, a later jump or downtime would seem to undo it, and get no wait.
+void AgeClock::confirm() {
   std::vector<Jump>& jumps = state_.jumps;
   const auto first_gap = std::ranges::find_if(jumps, [](const Jump& jump) { return jump.offset_ms < 0; });
-  for (auto later = first_gap; later != jumps.end(); ++later)
-    if (later->offset_ms > kClockStepMsMax)
-      add_correction({later->offset_ms, std::prev(later)->to_ms, now_ms() + later->offset_ms});
-  jumps.erase(first_gap, jumps.end());
+  std::vector<Jump> kept(jumps.begin(), first_gap);
+  for (auto jump = first_gap; jump != jumps.end(); ++jump) {
+    if (jump->offset_ms < 0) {
+      kept.push_back(*jump);
+      continue;
+    }
+    if (jump->offset_ms > kClockStepMsMax)
+      add_correction({jump->offset_ms, std::prev(jump)->to_ms, now_ms() + jump->offset_ms});
+    // The gap before it now lands on the clock that follows this jump.
+    kept.back().to_ms += (std::next(jump) != jumps.end() ? std::next(jump)->offset_ms : 0) - jump->offset_ms;
+  }
+  jumps = std::move(kept);
+}
+
+void AgeClock::drop_gaps() {
+  std::erase_if(state_.jumps, [](const Jump& jump) { return jump.offset_ms < 0; });
 }
 
 void AgeClock::advance(protocol::WallTime wall, protocol::Instant now) {

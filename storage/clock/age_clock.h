@@ -51,9 +51,11 @@ class AgeClock {
   /// Begins the wait for a gap of unknown length, for a cluster member that has lost its past.
   void await_peers() { state_.add_unmeasured_gap(); }
   bool awaits_peers() const;
-  /// Replaces that wait with those for the gaps of another broker. Setbacks since then count as corrections.
+  /// Replaces that wait with those for the gaps of another broker.
   void join(const std::vector<Jump>& gaps);
-  /// For a clock that a peer has confirmed: ends the waits for all gaps, and takes later setbacks as corrections.
+  /// The present wall clock is known to be right, so each setback since a gap was a correction. The waits go on.
+  void confirm();
+  /// Ends the waits for all gaps.
   void drop_gaps();
   /// Moves to the present. `now` must not decrease.
   void advance(protocol::WallTime wall, protocol::Instant now);

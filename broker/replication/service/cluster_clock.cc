@@ -17,6 +17,12 @@ namespace {
 
 bool has_no_wait(const StreamClock& report) { return report.knows_past && report.gaps.empty(); }
 
+/// Reports list no setbacks, but one shows as a clock that has advanced less than the wait since the last gap.
+bool was_set_back_in_its_wait(const StreamClock& report) {
+  return !report.gaps.empty() &&
+         report.gaps.back().to_ms + report.gaps.back().waited_ms > report.now_ms + storage::kClockStepMsMax;
+}
+
 std::int64_t waited_since_last_gap_ms(const StreamClock& report) {
   return report.gaps.empty() ? INT64_MAX : report.gaps.back().waited_ms;
 }
@@ -39,6 +45,8 @@ std::optional<StreamClock> ClusterClock::tick(storage::AgeClock& ages, const Clu
 void ClusterClock::receive(storage::AgeClock& ages, const ClusterImage& cluster, BrokerId peer,
                            const StreamClock& report) {
   const bool agrees = std::abs(report.now_ms - ages.now_ms()) <= storage::kClockStepMsMax;
+  // A peer that was set back too may share a wrong time source.
+  if (agrees && !was_set_back_in_its_wait(report)) ages.confirm();
   if (ages.awaits_peers()) {
     heard_[peer] = {report, agrees};
     join_peers(ages, cluster);
@@ -58,9 +66,7 @@ bool ClusterClock::was_absent_alone(const storage::AgeClock& ages, const StreamC
   const auto last = std::find_if(jumps.rbegin(), jumps.rend(), [](const auto& jump) { return jump.offset_ms < 0; });
   if (last == jumps.rend()) return false;
   const storage::AgeClock::Jump& gap = *last;
-  // A clock that was ahead at the return has since been set back, which is part of the gap's offset.
-  const std::int64_t setback_ms = last == jumps.rbegin() ? 0 : std::prev(last)->offset_ms;
-  const std::int64_t left_at_ms = gap.to_ms + gap.offset_ms - setback_ms;
+  const std::int64_t left_at_ms = gap.to_ms + gap.offset_ms;
   // After a crash, the saved time is somewhat older than the end of the run.
   if (gap.spans_restart) return witness.running_since_ms <= left_at_ms + storage::kClockSaveIntervalMs;
   // A suspended machine had the right time before. A slow clock that was corrected must wait for its own timestamps.

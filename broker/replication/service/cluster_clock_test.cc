@@ -115,6 +115,39 @@ TEST_F(ClusterClockTest, ABrokerThatReturnedWithAFastClockWaitsWhenThatJumpsAhea
   EXPECT_EQ(ages(3).gap_ms(), 30 * kHour);
 }
 
+TEST_F(ClusterClockTest, AFastClockThatIsCorrectedInTheClustersWaitLeavesALaterGapItsWholeWait) {
+  for (const bool is_outage : {false, true}) {
+    stop_all_for(50 * kHour);
+    machines_[3].error_ms = 30 * kHour;
+    for (const BrokerId id : {1, 2, 3}) start(id);
+    pass(kSecond);
+    machines_[3].error_ms = 0;
+    pass(kHour);
+    EXPECT_EQ(ages(3).state().jumps, ages(1).state().jumps);
+
+    if (is_outage) {
+      stop_all_for(50 * kHour);
+      for (const BrokerId id : {1, 2, 3}) start(id);
+    } else {
+      machines_[3].error_ms = 30 * kHour;
+    }
+    pass(kSecond);
+    EXPECT_EQ(ages(3).wait_left_ms(), kDay - (is_outage ? kSecond : 0)) << is_outage;
+    machines_[3].error_ms = 0;
+    pass(kSecond);
+    pass(2 * kDay);
+  }
+}
+
+TEST_F(ClusterClockTest, ClocksThatAreSetBackTogetherDoNotConfirmEachOther) {
+  stop_all_for(50 * kHour);
+  for (const BrokerId id : {1, 2, 3}) start(id);
+  pass(kHour);
+  for (auto& [id, machine] : machines_) machine.error_ms = -10 * kHour;
+  pass(kSecond);
+  for (const BrokerId id : {1, 2, 3}) EXPECT_EQ(ages(id).stamp().milliseconds, now_ms_) << id;
+}
+
 TEST_F(ClusterClockTest, ACorrectedClockDoesNotMakeAWitnessOfAPeerThatStartedLater) {
   stop_all_for(2 * kDay);
   for (const BrokerId id : {1, 2}) start(id);
