@@ -1,7 +1,10 @@
 #include "broker/cluster/service/own_status.h"
 
 #include <gtest/gtest.h>
+#include <memory>
 #include <tuple>
+
+#include "broker/cluster/model/partition_image.h"
 
 namespace braid::broker::own_status_test {
 
@@ -21,6 +24,29 @@ TEST(OwnStatus, ANewProcessRecordsWhatItMayHaveLost) {
   EXPECT_EQ(epochs(1, store, 3), std::tuple(9, 9, 2)) << "only an earlier process shut down cleanly";
   EXPECT_EQ(epochs(1, {}, 5), std::tuple(9, 9, 9)) << "another store";
   EXPECT_EQ(epochs(2, store, 5), std::tuple(9, 9, 9)) << "an unknown broker";
+}
+
+TEST(OwnStatus, AHandOverIsFinishedOnceTheBrokerLeadsNoSharedIsr) {
+  const auto cluster = std::make_shared<ClusterImage>();
+  for (const BrokerId id : {1, 2}) cluster->brokers[id].status.alive = true;
+  const auto image_with = [&](BrokerId leader, const decltype(PartitionState::isr)& isr) {
+    const auto partition = std::make_shared<PartitionImage>();
+    partition->state.replicas = {1, 2};
+    partition->state.isr = isr;
+    partition->state.leader = leader;
+    TopicImage topic;
+    topic.partition_count = 1;
+    topic.partitions.set(0, partition);
+    MetadataImage image;
+    image.node_id = 1;
+    image.cluster = cluster;
+    image.by_id.put(std::make_shared<const TopicImage>(topic));
+    return image;
+  };
+  EXPECT_TRUE(leads_a_shared_isr(image_with(1, {1, 2})));
+  EXPECT_FALSE(leads_a_shared_isr(image_with(1, {1}))) << "nobody could take over";
+  EXPECT_FALSE(leads_a_shared_isr(image_with(2, {1, 2})));
+  EXPECT_TRUE(shares_an_isr(image_with(2, {1, 2})));
 }
 
 }  // namespace braid::broker::own_status_test
