@@ -45,7 +45,7 @@ SECTIONS: Mapping[str, Sequence[str]] = {
                  "cluster idle failover --only braid --failover-partitions 10000 --seconds 3"],
     "simulation": ["simulation"],
     "cluster-events": ["cluster events --only braid --volume cloud --warm-up 20"],
-    "site": [f"{SITE_CLIENTS},single,pipelined,reused --brokers 1", "site --cases neighbour,partitions --brokers 1 --latencies 0.7 --no-kafka",
+    "site": [f"{SITE_CLIENTS},single,pipelined,eight,reused --brokers 1", "site --cases neighbour,partitions --brokers 1 --latencies 0.7 --no-kafka",
              f"{SITE_CLIENTS} --brokers 3 --no-kafka"],
 }
 WITHOUT_SINGLE_KAFKA = ("cores", "startup", "tags", "schedule", "tiering", "clusters", "simulation", "cluster-events", "site")
