@@ -9,6 +9,7 @@ import socket
 import struct
 import subprocess
 import tempfile
+import threading
 import time
 import unittest
 from unittest import mock
@@ -141,6 +142,25 @@ class Limits(unittest.TestCase):
                 self.assertEqual(produce(old, "t", 0).offset, offset)
             resource.prlimit(broker.process.pid, resource.RLIMIT_NOFILE, limits)
             self.assertEqual(waiting[-1].exchange(api_versions(0))[:2], (7, 0))
+
+    @unittest.skipIf("undefined" in os.environ.get("BRAID_SANITIZED", ""), "UBSan opens a pipe to check a vptr, and reports an error if it cannot")
+    def test_writes_that_need_a_new_file_wait_for_a_descriptor(self):
+        batch = record_batch(value=bytes(256 * 1024))
+        for layout in ("commitlog", "partition"):
+            settings = {"storage.layout": layout, "commitlog.file.bytes": str(MIB), "log.segment.bytes": str(MIB)}
+            with self.subTest(layout), Broker(settings) as broker, Client(broker.port) as client:
+                create_topic(broker.port, "t", 1)
+                client.exchange(api_versions(0))
+                limits = resource.prlimit(broker.process.pid, resource.RLIMIT_NOFILE)
+                resource.prlimit(broker.process.pid, resource.RLIMIT_NOFILE, (0, limits[1]))
+                relief = threading.Timer(HELD_BACK_SECONDS, resource.prlimit, (broker.process.pid, resource.RLIMIT_NOFILE, limits))
+                relief.start()
+                try:
+                    for offset in range(40):
+                        self.assertEqual(produce(client, "t", 0, batch=batch).offset, offset)
+                finally:
+                    relief.join()
+                self.assertEqual(broker.stop(), 0)
 
     def uncached_program(self):
         """The kernel maps cached pages beside those in use, so the way in which a program was written or read changes its resident size by 2 MiB."""

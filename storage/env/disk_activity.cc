@@ -4,14 +4,14 @@
 #include <utility>
 
 #include "storage/env/passing_file_system.h"
+#include "storage/env/resource_shortage.h"
 
 namespace braid::storage {
 namespace {
 
 /// False also for a sync that could not open its directory.
 bool may_have_lost_writes(const Result<void>& synced) {
-  return synced.has_error() && !is_missing(synced.error()) && synced.error() != file_error(EMFILE) &&
-         synced.error() != file_error(ENFILE);
+  return synced.has_error() && !is_missing(synced.error()) && !is_descriptor_shortage(synced.error());
 }
 
 class TrackedFile final : public PassingFile {

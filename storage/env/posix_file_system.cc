@@ -19,6 +19,7 @@
 
 #include "protocol/base/result.h"
 #include "storage/env/aligned_buffer.h"
+#include "storage/env/descriptor_wait.h"
 #include "storage/env/file_path.h"
 #include "storage/env/posix_file.h"
 #include "storage/env/unsupported_call.h"
@@ -100,6 +101,7 @@ class PosixFileSystem final : public FileSystem {
   Result<DiskSpace> space() override;
 
  private:
+  Result<Descriptor> open_below_root(const std::string& name, int flags);
   /// A plain file, never a directory, a pipe or a device.
   Result<Descriptor> open_file(std::string_view path, int flags);
   Result<Descriptor> open_directory(std::string_view directory);
@@ -109,13 +111,21 @@ class PosixFileSystem final : public FileSystem {
   const std::shared_ptr<PosixPageFetcher> fetcher_ = std::make_shared<PosixPageFetcher>();
 };
 
+Result<Descriptor> PosixFileSystem::open_below_root(const std::string& name, int flags) {
+  while (true) {
+    Descriptor descriptor(
+        uninterrupted([&] { return ::openat(root_.number(), name.c_str(), flags | O_CLOEXEC, kFileMode); }));
+    const int error = descriptor.number() < 0 ? errno : 0;
+    if (DescriptorWait::pause_after(error)) continue;
+    if (error != 0) return file_error(error);
+    return descriptor;
+  }
+}
+
 Result<Descriptor> PosixFileSystem::open_file(std::string_view path, int flags) {
   if (!is_file_path(path)) return file_error(EINVAL);
   // O_NONBLOCK: a pipe in a damaged directory must not hold up the start; it does nothing to files.
-  const std::string name(path);
-  Descriptor descriptor(uninterrupted(
-      [&] { return ::openat(root_.number(), name.c_str(), flags | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, kFileMode); }));
-  if (descriptor.number() < 0) return file_error(errno);
+  TRY(Descriptor descriptor, open_below_root(std::string(path), flags | O_NOFOLLOW | O_NONBLOCK));
   struct stat status{};
   if (::fstat(descriptor.number(), &status) < 0) return file_error(errno);
   if (S_ISDIR(status.st_mode)) return file_error(EISDIR);
@@ -125,11 +135,7 @@ Result<Descriptor> PosixFileSystem::open_file(std::string_view path, int flags) 
 
 Result<Descriptor> PosixFileSystem::open_directory(std::string_view directory) {
   if (!is_directory_path(directory)) return file_error(EINVAL);
-  const std::string name(directory.empty() ? "." : directory);
-  Descriptor descriptor(
-      uninterrupted([&] { return ::openat(root_.number(), name.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC); }));
-  if (descriptor.number() < 0) return file_error(errno);
-  return descriptor;
+  return open_below_root(std::string(directory.empty() ? "." : directory), O_RDONLY | O_DIRECTORY);
 }
 
 Result<std::unique_ptr<File>> PosixFileSystem::open(std::string_view path, OpenOptions options) {

@@ -1,17 +1,13 @@
 #pragma once
 
-#include <chrono>
-#include <functional>
 #include <memory>
 
 #include "protocol/base/clock.h"
 #include "storage/env/disk_model.h"
 #include "storage/env/file_system.h"
+#include "storage/env/pause.h"
 
 namespace braid::storage {
-
-/// Blocks the calling thread for a duration.
-using Pause = std::function<void(std::chrono::nanoseconds)>;
 
 /// Wraps `files` so that it is no faster than `model`. All files share one queue of operations and bytes:
 ///

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "storage/env/descriptor_wait.h"
 #include "storage/env/io_scheduler.h"
 #include "storage/env/start_thread.h"
 
@@ -65,6 +66,7 @@ void IoPool::take_part(Loop& loop, std::unique_lock<std::mutex>& lock) {
 
 void IoPool::work() {
   static_cast<void>(::pthread_setname_np(::pthread_self(), "braid-io"));  // the name is only for `top -H`
+  DescriptorWait descriptor_wait;
   const UnpacedIo unpaced(kIoPoolReason);
   std::unique_lock lock(mutex_);
   while (true) {

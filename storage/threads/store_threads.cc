@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "protocol/base/check.h"
+#include "storage/env/descriptor_wait.h"
 #include "storage/env/io_scheduler.h"
 #include "storage/env/start_thread.h"
 #include "storage/errors.h"
@@ -84,6 +85,7 @@ StoreThreads::GroupCounts StoreThreads::group_counts() const {
 
 void StoreThreads::write() {
   name_this_thread("braid-writer");
+  DescriptorWait descriptor_wait;
   const UnpacedIo unpaced("producers wait for the log's writer");
   while (true) {
     writer_bell_.look();
@@ -124,6 +126,7 @@ Result<Step> StoreThreads::write_and_count() {
 
 void StoreThreads::maintain() {
   name_this_thread("braid-maint");
+  DescriptorWait descriptor_wait;
   tell_lane();  // a first turn, for what the opening left to do
   while (true) {
     maintenance_.bell.look();
@@ -139,6 +142,7 @@ void StoreThreads::maintain() {
 
 void StoreThreads::allocate() {
   name_this_thread("braid-alloc");
+  DescriptorWait descriptor_wait;
   while (true) {
     allocator_.bell.look();
     const bool last = stopping_.load();

@@ -1,6 +1,5 @@
 #include "broker/directories/disks/disk_simulation.h"
 
-#include <future>
 #include <utility>
 
 #include "broker/logging/log.h"
@@ -10,11 +9,6 @@ namespace braid::broker {
 namespace {
 
 const storage::DiskModel* selected_disk_model = nullptr;
-
-void block_this_thread(std::chrono::nanoseconds duration) {
-  std::promise<void> never_set;
-  never_set.get_future().wait_for(duration);
-}
 
 }  // namespace
 
@@ -26,7 +20,7 @@ std::unique_ptr<storage::FileSystem> apply_disk_simulation(std::unique_ptr<stora
   log(LogLevel::kWarning, "storage",
       "SIMULATED DISK (--simulate-disk): fsyncs and reads are slowed on purpose; never use this in production",
       {{"model", selected_disk_model->description()}, {"directory", path}});
-  return storage::simulate_disk(std::move(files), *selected_disk_model, clock, block_this_thread);
+  return storage::simulate_disk(std::move(files), *selected_disk_model, clock, storage::block_this_thread);
 }
 
 }  // namespace braid::broker
