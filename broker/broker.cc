@@ -248,12 +248,16 @@ std::string Broker::Wiring::open_listeners() {
 
 std::string Broker::Wiring::join_cluster() {
   if (cluster_ == nullptr) return {};
+  // The registration can wait long for etcd. Clients in the listen backlog would wait too, and not try another broker.
+  network_.set_serving(false);
+  network_.start();
   std::string problem = run_step(cluster_->register_broker());
-  if (problem.empty() && !shutdown_.is_stopping())
-    cluster_->start(
-        loops_, [this](bool serves) { network_.set_serving(serves); },
-        [this](bool aborts) { network_.force_reconnects(aborts); });
-  return problem;
+  if (!problem.empty() || shutdown_.is_stopping()) return problem;
+  network_.set_serving(true);
+  cluster_->start(
+      loops_, [this](bool serves) { network_.set_serving(serves); },
+      [this](bool aborts) { network_.force_reconnects(aborts); });
+  return {};
 }
 
 std::string Broker::Wiring::ensure_topic(NewTopic topic) {
@@ -300,7 +304,7 @@ int Broker::Wiring::run() {
   parts_->mirror.start();
   parts_->tiering->start();
   parts_->directories.placement().resume_moves();
-  network_.start();
+  if (cluster_ == nullptr) network_.start();  // see join_cluster()
   loops_.run([this] {
     // Tools that start a broker wait for these words of Kafka's.
     log(LogLevel::kInfo, "broker",

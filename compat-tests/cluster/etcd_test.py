@@ -1,6 +1,7 @@
 """Brokers against a real etcd that is busy, secured, unreachable or down."""
 
 import concurrent.futures
+import contextlib
 import os
 import subprocess
 import tempfile
@@ -111,6 +112,23 @@ class EtcdTest(unittest.TestCase):
             self.assertEqual(append(cluster, "t"), 1)
             cluster.etcd.set_alarm("NOSPACE", False)
             assert_reported("failover is possible again", 0)
+
+    def test_a_broker_that_cannot_register_keeps_no_client_waiting(self):
+        with Cluster(2, LONG_LEASES) as cluster:
+            broker = cluster.brokers[2]
+            broker.stop()
+            cluster.etcd.set_alarm("NOSPACE", True)
+            broker.start(wait=False)
+
+            def connect():
+                with contextlib.suppress(ConnectionRefusedError):
+                    return Client(broker.port)
+            with wait_until(connect, "the listener") as client:
+                self.assertEqual(client.until_closed(), b"")
+            cluster.etcd.set_alarm("NOSPACE", False)
+            broker.await_start()
+            create(broker, "t", [2])
+            self.assertEqual(append(cluster, "t"), 0)
 
     def test_brokers_register_again_when_all_leases_expire_at_once(self):
         with Cluster(2, LONG_LEASES) as cluster:
