@@ -18,6 +18,7 @@
 #include "broker/runtime/spawn.h"
 #include "protocol/base/check.h"
 #include "storage/cleaner/limits.h"
+#include "storage/env/descriptor_wait.h"
 #include "storage/env/start_thread.h"
 
 namespace braid::broker {
@@ -51,6 +52,7 @@ LogCleaner::LogCleaner(PartitionRegistry& registry, MetadataLog& metadata, const
       cleaner_(*store.parts().relocation, *this, registry.lane().clock()),
       thread_(storage::start_thread([this] {
         static_cast<void>(::pthread_setname_np(::pthread_self(), "braid-cleaner"));  // only for `top -H`
+        storage::DescriptorWait descriptor_wait;
         cleaner_.run();
       })) {}
 

@@ -11,7 +11,8 @@ inline constexpr std::chrono::milliseconds kDescriptorRetryInterval{10};
 inline constexpr std::chrono::milliseconds kDescriptorWaitMax = std::chrono::seconds(30);
 
 /// While it exists, the calling thread repeats an open that fails with EMFILE or ENFILE, for up to kDescriptorWaitMax
-/// in each shortage. It is for the threads whose errors stop a store. Readers fail at once, because clients retry.
+/// in each shortage. It is for a store's writer and its background threads, which take an error for a failed disk or a
+/// damaged file. Readers and the lane fail at once, because clients retry.
 class DescriptorWait {
  public:
   explicit DescriptorWait(Pause pause = block_this_thread);
