@@ -1,5 +1,5 @@
 # The program against raw sockets and as an operator meets it, with one loop and with several.
-set(everyday_with_one_loop disk frames kills pipelining waiting)  # ./dev full runs all tests with one loop too
+set(everyday_with_one_loop disk kills pipelining waiting)  # ./dev full runs all tests with one loop too
 foreach(kind admin_scale altered bad_batches clock consumer_groups deployment dev disk frames freeing group_kills group_soak groups half_close http isolation kills log_events many_groups many_partitions overload partitions pipelining producers read_cost requests retries serve slow_consumers stop streams streams_groups telemetry waiting write_cost zero_copy)
   braid_python_test(frames.${kind} ${kind}_test.py)
   braid_python_test(frames.${kind}_with_one_loop ${kind}_test.py ENV BRAID_LOOPS=1)
