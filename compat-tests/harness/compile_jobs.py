@@ -11,6 +11,7 @@ from collections.abc import Iterator
 VARIABLE = "BRAID_BUILD_JOBS"
 GIB = 1 << 30
 JOB_BYTES = 2.5 * GIB  # g++ 12 needs 2.4 GiB for the largest unit of the release build
+HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864"}  # they make the compiler faster
 SYSTEM = pathlib.Path("/")
 
 

@@ -6,7 +6,7 @@ import pathlib
 import subprocess
 import tempfile
 
-from harness.compile_jobs import compile_jobs
+from harness.compile_jobs import HUGE_PAGES, compile_jobs
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "braid/releases"
@@ -32,5 +32,6 @@ def build_release(commit: str, program: pathlib.Path) -> None:
         subprocess.run(["tar", "-x", "-C", source], input=archive.stdout, check=True)
         subprocess.run(["cmake", "--preset", "debug", "-DCMAKE_CXX_FLAGS_DEBUG=-O0", "-DBRAID_TESTS=OFF", "-DBRAID_WERROR=OFF"], cwd=source, check=True,
                        env={**os.environ, "CXX": SYSTEM_COMPILER})
-        subprocess.run(["cmake", "--build", "build/debug", "--target", "braid", "--parallel", str(compile_jobs())], cwd=source, check=True)
+        subprocess.run(["cmake", "--build", "build/debug", "--target", "braid", "--parallel", str(compile_jobs())], cwd=source, check=True,
+                       env=os.environ | HUGE_PAGES)
         pathlib.Path(source, "build/debug/braid").rename(program)

@@ -7,11 +7,10 @@ import subprocess
 import sys
 import time
 
-from harness.compile_jobs import compile_jobs
+from harness.compile_jobs import HUGE_PAGES, compile_jobs
 from outcomes import Outcome, say
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864"}  # they make the compiler faster
 SEED_SCRIPTS = ("codec_conformance/seeds", "security/store_seeds", "frames/telemetry_seeds")
 
 

@@ -21,7 +21,7 @@ import sys
 import time
 from collections.abc import Callable, Iterable
 
-from harness.compile_jobs import compile_jobs
+from harness.compile_jobs import HUGE_PAGES, compile_jobs
 from layers import INCLUDE
 from linters import exempt_files, python_tool
 from source_tree import files
@@ -30,7 +30,6 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 CLANG_FORMAT = "clang-format-22"
 CPU_SECONDS_PER_UNIT_MAX = 1200
 SECONDS_PER_UNIT_MAX = 5400  # it may share the processors with many tests
-HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864"}
 # The commands are g++'s: clang takes them but for these.
 EXTRA = ["--extra-arg=-Wno-unknown-warning-option", "--extra-arg=-Wno-error"]
 # The static analyzer takes most of the time of a file: it follows fewer paths, and calls of small functions alone.
