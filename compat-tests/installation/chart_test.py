@@ -327,7 +327,7 @@ class WithApiServer(unittest.TestCase):
         assert script.wait(WAIT_SECONDS) == 0
 
     def setUp(self):
-        name = self._testMethodName.replace("_", "-")[:60].rstrip("-")
+        self.namespace = name = self._testMethodName.replace("_", "-")[:60].rstrip("-")
         shell(f"kubectl create namespace {name}; kubectl label namespace {name} pod-security.kubernetes.io/enforce=restricted;"
               f"kubectl config set-context --current --namespace {name}")
 
@@ -402,6 +402,7 @@ class WithApiServer(unittest.TestCase):
     def test_the_volumes_grow_while_the_pods_stay(self):
         for index in range(3):
             shell("kubectl create --filename -", yaml.dump({"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": f"disk-{index}"}, "spec": {
+                "claimRef": {"namespace": self.namespace, "name": f"data-braid-{index}"},  # or the pending claim of an earlier test may take it
                 "capacity": {"storage": "100Gi"}, "accessModes": ["ReadWriteOnce"], "storageClassName": "local", "hostPath": {"path": "/unused"}}}))
         self.addCleanup(shell, "kubectl delete pv --all --wait=false")
         shell(f"helm install braid {CHART} --set etcd.storage.className=other")
@@ -416,8 +417,7 @@ class WithApiServer(unittest.TestCase):
     def start_prometheus(self, name, job, rules):
         """Its alerts have no delay."""
         folder = self.network.folder
-        namespace = shell("kubectl config view --minify --output 'jsonpath={..namespace}'")
-        job["kubernetes_sd_configs"][0] |= {"kubeconfig_file": os.environ["KUBECONFIG"], "namespaces": {"names": [namespace]}}
+        job["kubernetes_sd_configs"][0] |= {"kubeconfig_file": os.environ["KUBECONFIG"], "namespaces": {"names": [self.namespace]}}
         for rule in rules["groups"][0]["rules"]:
             rule.pop("for", None)
         (folder / f"{name}_rules.yml").write_text(yaml.dump(rules))

@@ -287,9 +287,9 @@ class Managers(unittest.TestCase):
         self.expect_working((*yarn, "run", "braid"), ("node",))
 
     def test_pnpm(self):
-        pnpm = ("node", self.tools / "pnpm/bin/pnpm.cjs")
-        self.run_here(*pnpm, "add", "--offline", "--save-dev", self.package)
-        self.expect_working((*pnpm, "exec", "braid"), ("node",))
+        pnpm = self.native("@pnpm/exe.*/pnpm")
+        self.run_here(pnpm, "add", "--offline", "--save-dev", self.package)
+        self.expect_working((pnpm, "exec", "braid"), ("node",))
 
     def test_bun(self):
         bun = self.native("@oven/*/bin/bun")

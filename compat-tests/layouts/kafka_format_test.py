@@ -15,10 +15,11 @@ from harness.wire import Client
 
 BATCHES, RECORDS = 120, 3
 NOT_RUN = 77
+WITHOUT_WARNING = "--sun-misc-unsafe-memory-access=allow"  # the tool unmaps indexes through a deprecated method
 
 
 def dump(files):
-    command = java("org.apache.kafka.tools.DumpLogSegments", "--deep-iteration", "--files", ",".join(map(str, files)))
+    command = java(WITHOUT_WARNING, "org.apache.kafka.tools.DumpLogSegments", "--deep-iteration", "--files", ",".join(map(str, files)))
     done = subprocess.run(command, capture_output=True, text=True, timeout=300, check=False)
     assert done.returncode == 0, done.stderr
     return done
@@ -30,9 +31,9 @@ class KafkaFormat(unittest.TestCase):
         for first in (0, BATCHES // 2):  # the first broker is killed, so recovery writes some of the index entries
             with Broker({"log.dirs": root, "storage.layout": "partition", "log.retention.ms": -1}) as broker, Client(broker.port) as client:
                 if first == 0:
-                    create_topic(broker.port, "t", 1, [("segment.ms", "450")])
+                    create_topic(broker.port, "t", 1, [("segment.ms", "450000")])  # long enough that only the timestamps roll a segment, not the clock
                 for number in range(first, first + BATCHES // 2):
-                    timestamp = 1000 + 10 * number - 25 * (number % 3)
+                    timestamp = 1000 * (1000 + 10 * number - 25 * (number % 3))
                     self.assertEqual(produce(client, "t", 0, batch=record_batch(RECORDS, b"v" * 500, timestamp, compressed=number % 4 == 0)).error, 0)
                 if first > 0:
                     self.assertEqual(broker.stop(), 0)
