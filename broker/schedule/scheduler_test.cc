@@ -385,6 +385,20 @@ TEST_F(Scheduling, DeleteRecordsRemovesWaitingRecordsAndSaysSo) {
   EXPECT_EQ(values(), counted(45, 100));
 }
 
+TEST_F(Scheduling, ASweepThatIsNoLongerNeededLeavesNoWakeUp) {
+  memory_timers_max = 1000;
+  produce({due_record(kWorldBeginMs, "a")});
+  produce_many(500, kWorldBeginMs + kDayMs, 0);
+  run_for(kScheduleFloorInterval.count() - 1);
+  ASSERT_EQ(scheduler().retained_from(), 0);
+  delete_records(1);  // plans a sweep, but the floor reaches the new log start first
+  run_for(5000);
+  EXPECT_EQ(scheduler().retained_from(), 1);
+  const auto steps_before = step_count;
+  run_for(60'000);
+  EXPECT_EQ(step_count, steps_before);
+}
+
 TEST_F(Scheduling, AfterATruncationNoTimerPointsAtTheNewRecordOfItsOffset) {
   produce_many(100, kWorldBeginMs + 1000, 10);
   run_for(1595);

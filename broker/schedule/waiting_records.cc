@@ -170,7 +170,10 @@ bool WaitingRecords::wants_checkpoint() const {
 /// A sweep reads the whole index, so it waits about a hundred times as long as it will take.
 void WaitingRecords::schedule_sweep() {
   const bool has_deleted = facts_.log_start > std::max(swept_start_, progress_.floor);
-  if (index_.is_sweeping() || (index_.tombstone_count() == 0 && !has_deleted && !has_unswept_unstable_)) return;
+  if (index_.is_sweeping() || (index_.tombstone_count() == 0 && !has_deleted && !has_unswept_unstable_)) {
+    sweep_at_.reset();  // the reason for a planned sweep can end before it is due
+    return;
+  }
   constexpr std::chrono::microseconds kWaitPerTimer{10};
   if (!sweep_at_) sweep_at_ = facts_.steady + kWaitPerTimer * static_cast<std::int64_t>(index_.size());
   if (facts_.steady < *sweep_at_ && index_.tombstone_count() < tombstones_max()) return;
