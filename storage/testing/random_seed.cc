@@ -10,6 +10,7 @@ std::uint64_t test_seed() {
   const char* const given = std::getenv("BRAID_SEED");
   const std::uint64_t seed = given != nullptr ? std::strtoull(given, nullptr, 10) : std::random_device{}();
   std::printf("BRAID_SEED=%llu\n", static_cast<unsigned long long>(seed));
+  std::fflush(stdout);  // a failed check aborts without flushing
   return seed;
 }
 
