@@ -6,6 +6,7 @@ import ipaddress
 import pathlib
 import shutil
 import ssl
+import subprocess
 import tempfile
 import uuid
 
@@ -32,7 +33,7 @@ def properties_file(settings):
 class Identity:
     """A key and its certificate, as `certificate_file`, `key_file`, and `store` with both. Without an issuer it is a root authority.
 
-    `authority=None` omits the basic constraints. `extensions` are critical.
+    `authority=None` omits the basic constraints. `extensions` are critical. `digest` is OpenSSL's name of a hash, such as sha1.
     """
 
     def __init__(self, subject, issuer=None, days=90, hosts=LOOPBACK, authority=False, key=None, extensions=(), digest=None):
@@ -47,9 +48,21 @@ class Identity:
             builder = builder.add_extension(extension, critical=True)
         if hosts:
             builder = builder.add_extension(x509.SubjectAlternativeName(hosts), critical=False)
-        self.certificate = builder.sign(signer.key, digest or hashes.SHA256())
+        self.certificate = builder.sign(signer.key, hashes.SHA256())
+        if digest:
+            self.certificate = self._signed_by_openssl(issuer, digest)
         self.pem = self.certificate.public_bytes(serialization.Encoding.PEM).decode()
         self.certificate_file, self.key_file, self.store = file_with(self.pem), file_with(self.key_pem()), file_with(self.key_pem() + self.pem)
+
+    def _signed_by_openssl(self, issuer, digest):
+        """The library refuses weak hashes. OpenSSL's authority takes only a self-signed certificate."""
+        def sign(pem, *options):
+            return subprocess.check_output(["openssl", "x509", "-preserve_dates", *options], input=pem)
+
+        pem, signer = self.certificate.public_bytes(serialization.Encoding.PEM), ("-key", file_with(self.key_pem()))
+        if issuer:
+            pem, signer = sign(pem, *signer), ("-CA", issuer.certificate_file, "-CAkey", issuer.key_file)
+        return x509.load_pem_x509_certificate(sign(pem, f"-{digest}", *signer))
 
     def key_pem(self, password=None):
         encryption = serialization.BestAvailableEncryption(password.encode()) if password else serialization.NoEncryption()

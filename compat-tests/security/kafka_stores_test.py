@@ -14,7 +14,7 @@ import unittest
 import uuid
 
 from cryptography import x509
-from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import dsa, ec, ed25519, rsa
 from cryptography.x509.oid import ExtendedKeyUsageOID as Usage
 
@@ -26,6 +26,7 @@ from login_client import LoginClient
 
 PASSWORD = "hush-store"
 RSA_KEY, SHORT_RSA_KEY = rsa.generate_private_key(65537, 2048), rsa.generate_private_key(65537, 1024)
+WEAK_RSA_KEY = serialization.load_pem_private_key(subprocess.check_output(["openssl", "genrsa", "768"]), None)  # the library refuses to generate it
 ISSUER = Identity("CN=Issuer", AUTHORITY, authority=True)
 BROKER, RSA_BROKER = Identity("CN=broker", ISSUER), Identity("CN=rsa broker", ISSUER, key=RSA_KEY)
 CLIENT_AUTHORITY = Identity("CN=Client authority")
@@ -184,7 +185,7 @@ class Stores(Comparison):
             "Microsoft's attributes": key_store(exported("-CSP", "Provider", "-keyex")),
             "RSA": key_store(exported(own=RSA_BROKER)),
             "RSA with 1,024 bits": key_store(exported(own=Identity("CN=short", ISSUER, key=SHORT_RSA_KEY))),
-            "signed with SHA-1": key_store(exported(own=Identity("CN=sha1", ISSUER, digest=hashes.SHA1()))),
+            "signed with SHA-1": key_store(exported(own=Identity("CN=sha1", ISSUER, digest="sha1"))),
             "P-521": key_store(exported(own=Identity("CN=p521", ISSUER, key=ec.generate_private_key(ec.SECP521R1())))),
             "Ed25519": key_store(exported(own=Identity("CN=ed", ISSUER, key=ed25519.Ed25519PrivateKey.generate()))),
             "unrelated certificates": key_store(pkcs12_file(PASSWORD, BROKER, [ALICE, AUTHORITY, CLIENT_AUTHORITY, ISSUER])),
@@ -340,7 +341,7 @@ class Chains(Comparison):
             "any usage": client(extensions=[x509.ExtendedKeyUsage([Usage.ANY_EXTENDED_KEY_USAGE])]),
             "for clients": client(extensions=[x509.ExtendedKeyUsage([Usage.CLIENT_AUTH]), *key_usage("digital_signature")]),
             "an authority": client(authority=True),
-            "SHA-1": client(digest=hashes.SHA1()),
+            "SHA-1": client(digest="sha1"),
             "RSA with 1,024 bits": client(key=SHORT_RSA_KEY),
             "Ed25519": client(key=ed25519.Ed25519PrivateKey.generate()),
         }, {
@@ -350,8 +351,8 @@ class Chains(Comparison):
             "for key agreement": client(extensions=key_usage("key_agreement")),
             "for Netscape's servers": client(extensions=[x509.UnrecognizedExtension(x509.ObjectIdentifier("2.16.840.1.113730.1.1"), b"\3\2\6\x40")]),
             "an unknown critical extension": client(extensions=UNKNOWN_EXTENSION),
-            "MD5": Identity("CN=client", rsa_authority, digest=hashes.MD5()).store,
-            "RSA with 768 bits": client(key=rsa.generate_private_key(65537, 768)),
+            "MD5": Identity("CN=client", rsa_authority, digest="md5").store,
+            "RSA with 768 bits": client(key=WEAK_RSA_KEY),
             "an issuer of the same name": Identity("CN=client", Identity("CN=Client authority")).store,
             "self-signed with the authority's name": Identity("CN=Client authority").store,
         })
@@ -380,7 +381,7 @@ class Chains(Comparison):
             "an issuer without basic constraints": through(authority=None, extensions=key_usage("key_cert_sign")),
             "an issuer that may not sign certificates": through(extensions=key_usage("digital_signature")),
             "an issuer with an unknown critical extension": through(extensions=UNKNOWN_EXTENSION),
-            "an issuer with a short key": through(key=rsa.generate_private_key(65537, 768)),
+            "an issuer with a short key": through(key=WEAK_RSA_KEY),
             "outside name constraints": through(extensions=[x509.NameConstraints([x509.DNSName("shop.test")], None)]),
             "too long a path": presenting(client, lower, last),
             "a trusted issuer that did not sign": presenting(Identity("CN=client", Identity("CN=Upper")), upper),
@@ -401,7 +402,7 @@ class Chains(Comparison):
             "intermediate": ISSUER, "expired": Identity("CN=Expired", days=-1), "old key": Identity("CN=Rotated"), "new key": Identity("CN=Rotated"),
             "for servers": Identity("CN=Servers", extensions=SERVER_ONLY), "unknown extension": Identity("CN=Extended", extensions=UNKNOWN_EXTENSION),
             "constrained": Identity("CN=Constrained", extensions=[x509.NameConstraints([x509.DNSName("shop.test")], None)]),
-            "MD5": Identity("CN=MD5", key=SHORT_RSA_KEY, digest=hashes.MD5()),
+            "MD5": Identity("CN=MD5", key=SHORT_RSA_KEY, digest="md5"),
         }
         pinned = {"pinned": ALICE, "pinned and expired": Identity("CN=old", CLIENT_AUTHORITY, days=-1),
                   "pinned for servers": Identity("CN=server", CLIENT_AUTHORITY, extensions=SERVER_ONLY), "self-signed": Identity("CN=self", authority=None)}

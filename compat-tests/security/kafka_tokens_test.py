@@ -13,6 +13,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec, ed448, ed25519, rsa
 from cryptography.x509.oid import ExtendedKeyUsageOID as Usage
+from jwt.algorithms import ECAlgorithm
 
 from harness.certificates import AUTHORITY, Identity, file_with
 from harness.identity_provider import JWKS_URL, KEY, OAUTH, PROVIDER_JAAS, IdentityProvider, base64url, claims, jwks
@@ -46,6 +47,13 @@ def edwards_jwk(curve):
 
 def token(kid, key=RSA, algorithm="RS256", headers=None, **overrides):
     return jwt.encode(claims(**overrides), key, algorithm, ({"kid": kid} if kid else {}) | (headers or {}))
+
+
+def es256_token_of(curve):
+    """The library's own ES256 refuses a key of another curve."""
+    signer = jwt.PyJWS([])
+    signer.register_algorithm("ES256", ECAlgorithm(ECAlgorithm.SHA256))
+    return signer.encode(json.dumps(claims()).encode(), CURVES[curve], "ES256", {"kid": curve})
 
 
 def in_file(*keys):
@@ -82,7 +90,7 @@ class Tokens(unittest.TestCase):
         modulus = RSA.public_key().public_numbers().n.to_bytes(256)
         self.compare(in_file(*keys), valid, {f"damaged {name}": damaged(text) for name, text in valid.items()} | {
             "a short RSA key": token("short", SHORT_RSA), "a short secret": token("secret", SECRET, "HS512"), "unsigned": token("rsa", None, "none"),
-            "the wrong curve": token("P-384", CURVES["P-384"], "ES256"), "a public key as the secret": token("rsa", modulus, "HS256"),
+            "the wrong curve": es256_token_of("P-384"), "a public key as the secret": token("rsa", modulus, "HS256"),
             "another key": token("rsa", OTHER_RSA), "another key's id": token("P-256"), "no signature": valid["HS256"].rpartition(".")[0] + ".",
             "its own key in the header": token(None, OTHER_RSA, headers={"jwk": rsa_jwk("own", OTHER_RSA)}),
         })
