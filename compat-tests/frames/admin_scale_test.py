@@ -4,7 +4,7 @@ import os
 import struct
 import unittest
 
-from harness.admin_calls import TOPIC, array, describe_configs, request, set_config, string, topic_errors
+from harness.admin_calls import TOPIC, array, create_partitions, describe_configs, request, set_config, string, topic_errors
 from harness.broker import SANITIZED, Broker
 from harness.group_calls import GroupClient
 from harness.schema_client import call
@@ -48,7 +48,7 @@ class ManyTopics(unittest.TestCase):
             self.check_describe_configs(broker, client)
             client.find_coordinator("g")
             self.check_partition_requests(client)
-            self.assertEqual(topic_errors(client.round_trip(request(37, 0, each_topic(struct.pack(">ii", 2, -1)) + TIMEOUT + b"\0"))), [0] * len(NAMES))
+            self.assertEqual(topic_errors(client.round_trip(create_partitions(dict.fromkeys(NAMES, 2)))), [0] * len(NAMES))
             self.assertTrue(client.round_trip(request(20, 1, each_topic() + TIMEOUT)).endswith(each_topic(b"\0\0")))
 
     def check_describe_configs(self, broker, client):
