@@ -55,7 +55,7 @@ class Identity:
         self.certificate_file, self.key_file, self.store = file_with(self.pem), file_with(self.key_pem()), file_with(self.key_pem() + self.pem)
 
     def _signed_by_openssl(self, issuer, digest):
-        """The library refuses weak hashes. OpenSSL's authority takes only a self-signed certificate."""
+        """cryptography refuses weak hashes. `openssl x509 -CA` accepts only a self-signed certificate as input."""
         def sign(pem, *options):
             return subprocess.check_output(["openssl", "x509", "-preserve_dates", *options], input=pem)
 
