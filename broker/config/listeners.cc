@@ -63,7 +63,7 @@ class Planner {
     for (const std::string_view text : config_.list(key)) {
       std::optional<Endpoint> endpoint = parse_endpoint(text);
       if (!endpoint) {
-        problem(key, text, "must be NAME://HOST:PORT");
+        problem(key, text, "must be NAME://HOST:PORT with a port of at most 65535");
       } else if (!names.insert(endpoint->name).second) {
         problem(key, text, "names " + excerpt(endpoint->name) + " twice");
       } else {

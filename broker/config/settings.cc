@@ -52,6 +52,18 @@ void warn_of_late_heartbeats(const Config& config, ConfigNotices& notices) {
   }
 }
 
+void warn_of_unused_object_stores(const Config& config, ConfigNotices& notices) {
+  const bool is_enabled = parse_boolean(config.text("remote.log.storage.system.enable")).value_or(false);
+  const bool has_url = !trimmed(config.text("remote.storage.url")).empty();
+  if (is_enabled && has_url) return;
+  if (is_enabled)
+    notices.add({true, "remote.log.storage.system.enable", "needs remote.storage.url, so tiered storage is off"});
+  if (has_url)
+    notices.add({true, "remote.storage.url", "needs remote.log.storage.system.enable=true, so tiered storage is off"});
+  if (!config.text("remote.restore.url").empty())
+    notices.add({true, "remote.restore.url", "has no effect while tiered storage is off"});
+}
+
 std::map<std::string, std::int64_t, std::less<>> address_overrides(const Config& config, ConfigProblems& problems) {
   constexpr std::string_view kKey = "max.connections.per.ip.overrides";
   std::map<std::string, std::int64_t, std::less<>> overrides;
@@ -92,7 +104,7 @@ std::optional<HttpSettings> http_settings(const Config& config, DerivedSettings&
   if (address.empty()) return std::nullopt;
   const auto endpoint = parse_endpoint("http://" + std::string(address));
   if (!endpoint) {
-    derived.problems.add(problem_with(config, kKey, "must be HOST:PORT, or empty"));
+    derived.problems.add(problem_with(config, kKey, "must be HOST:PORT with a port of at most 65535, or empty"));
     return std::nullopt;
   }
   if (!is_loopback(endpoint->host) && !parse_boolean(config.text("http.metrics.login.enable")).value_or(false))
@@ -100,6 +112,17 @@ std::optional<HttpSettings> http_settings(const Config& config, DerivedSettings&
                          "is open to anyone who can reach " + excerpt(address) +
                              ": metrics need no authentication unless http.metrics.login.enable is set"});
   return HttpSettings{{"http", host_to_bind(config, *endpoint), endpoint->port, {}, 0}, config.given(kKey)};
+}
+
+/// Different hosts may share a port. Whether they overlap shows only when they are bound.
+void reject_shared_addresses(const Config& config, const BrokerSettings& settings, ConfigProblems& problems) {
+  std::set<std::pair<std::string_view, std::uint16_t>> addresses;
+  const auto add = [&](std::string_view key, const ListenerSettings& listener) {
+    if (listener.port != 0 && !addresses.emplace(listener.host, listener.port).second)
+      problems.add(problem_with(config, key, "two listeners have port " + std::to_string(listener.port)));
+  };
+  for (const ListenerSettings& listener : settings.listeners) add("listeners", listener);
+  if (settings.http && settings.http->asked_for) add("http.listener", settings.http->listener);
 }
 
 std::vector<std::string> log_dirs(const Config& config, ConfigProblems& problems) {
@@ -172,7 +195,9 @@ DerivedSettings derive_settings(const Config& config, std::string_view host_name
   cluster_settings(config, derived.problems);  // only for its problems
   warn_of_kafka_cluster(config, derived.notices);
   warn_of_late_heartbeats(config, derived.notices);
+  warn_of_unused_object_stores(config, derived.notices);
   settings.http = http_settings(config, derived);
+  reject_shared_addresses(config, settings, derived.problems);
   const std::int64_t request_bytes = config.integer("queued.max.request.bytes");
   settings.request_bytes_max =
       request_bytes < 0 ? std::numeric_limits<std::int64_t>::max() : static_cast<std::size_t>(request_bytes);

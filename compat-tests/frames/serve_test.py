@@ -378,6 +378,29 @@ class Configuration(unittest.TestCase):
         done = run("serve", "--check-config", "--override", "listeners=PLAINTEXT://127.0.0.1:1")
         self.assertEqual((done.returncode, done.stdout), (0, "The configuration is valid.\n"), done.stderr)
 
+    def test_the_check_refuses_what_would_prevent_the_start(self):
+        two_protocols = "listener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT"
+        for settings, cause in ((("listeners=PLAINTEXT://127.0.0.1:1", "http.listener=127.0.0.1:1"), "two listeners have port 1"),
+                                (("listeners=A://127.0.0.1:1,B://127.0.0.1:1", two_protocols), "two listeners have port 1"),
+                                (("listeners=PLAINTEXT://127.0.0.1:65536",), "at most 65535"),
+                                (("remote.restore.url=ftp://bucket",), "remote.restore.url=ftp://bucket")):
+            with self.subTest(settings):
+                done = run("serve", "--check-config", *(f"--override={each}" for each in settings))
+                self.assertEqual((done.returncode, cause in done.stderr), (2, True), done.stderr)
+        done = run("serve", "--check-config", "--override=listeners=A://127.0.0.1:1,B://[::1]:1", f"--override={two_protocols}")
+        self.assertEqual(done.returncode, 0, done.stderr)
+
+    def test_the_check_warns_that_tiered_storage_is_off(self):
+        with tempfile.TemporaryDirectory() as bucket:
+            enable, url = "remote.log.storage.system.enable=true", f"remote.storage.url=file://{bucket}"
+            restore_url = f"remote.restore.url=file://{bucket}"
+            for settings, warnings in (((enable,), 1), ((url,), 1), ((restore_url,), 1), ((enable, url, restore_url), 0)):
+                with self.subTest(settings):
+                    overrides = [f"--override={each}" for each in (*settings, "listeners=PLAINTEXT://127.0.0.1:1")]
+                    done = run("serve", "--check-config", "--format=json", *overrides)
+                    self.assertEqual(json.loads(done.stdout), {"valid": True, "warnings": warnings}, done.stderr)
+                    self.assertEqual(done.stderr.count("tiered storage is off"), warnings, done.stderr)
+
     def test_all_addresses_are_never_advertised_as_such(self):
         done = run("serve", "--check-config", "--override", "listeners=PLAINTEXT://:1")
         self.assertEqual(done.returncode, 0, done.stderr)

@@ -357,6 +357,8 @@ int prepare_and_act(const ServeOptions& options) {
     prepared.problems.add(mirror.error().message);
   } else if (const auto store = open_object_store(prepared.config); store.has_error()) {
     prepared.problems.add(store.error().message);
+  } else if (const auto restore_store = open_restore_store(prepared.config); restore_store.has_error()) {
+    prepared.problems.add(restore_store.error().message);
   } else if (options.check_config && !authentication.provider_problem().empty()) {
     prepared.problems.add(authentication.provider_problem());
   }

@@ -23,14 +23,7 @@ constexpr const char* kNoObjectStoreMessage =
 
 Outcome<std::shared_ptr<ObjectStore>> open_tiered_storage(const Config& config) {
   const bool is_enabled = parse_boolean(config.text("remote.log.storage.system.enable")).value_or(false);
-  const bool has_url = !trimmed(config.text("remote.storage.url")).empty();
-  TRY(const std::shared_ptr<ObjectStore> restore_store, open_restore_store(config));  // `braid remote` opens its own
-  if (is_enabled && has_url) return open_object_store(config);
-  if (restore_store != nullptr)
-    log(LogLevel::kWarning, "tiering", "remote.restore.url has no effect while tiered storage is off");
-  if (is_enabled != has_url)
-    log(LogLevel::kWarning, "tiering",
-        "tiered storage is off, because it needs both remote.log.storage.system.enable=true and remote.storage.url");
+  if (is_enabled) return open_object_store(config);
   return std::shared_ptr<ObjectStore>();
 }
 
