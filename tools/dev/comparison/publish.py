@@ -115,7 +115,7 @@ def publish_headlines(run: Json, root: pathlib.Path) -> None:
         print(f"compare: the table in README.md is unchanged, because it needs {HEADLINE_ROUNDS_MIN} rounds", file=sys.stderr)
         return
     site, marked = run["sites"][0], with_saturation_marks(run)
-    origin = (f"These are the medians of one run of {versions(run)}, on {run['machine']['cores']} cores and **{disk_text(run)}**, "
+    origin = (f"These medians are from one run of {versions(run)}, on {run['machine']['cores']} cores and **{disk_text(run)}**, "
               f"with {site['records_per_second']:,.0f} records per second to {site['partitions']:,} partitions.")
     replace_generated(root / "README.md", SITE_MARKERS, [headline_table(marked), " ".join([origin, *other_layouts(marked), *reservations([run])])])
     print("compare: updated the table in README.md", file=sys.stderr)

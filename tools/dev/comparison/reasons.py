@@ -42,8 +42,8 @@ class Figures:
 def durable_writes(local: Figures) -> str:
     default, durable = "Small writes with default durability", "Durable writes"
     count = local.counts(default)[0]
-    return (f"**Fast durable writes.** Braid fsyncs before it acknowledges, and reaches {local.text(default, count)}. "
-            f"Kafka reaches {local.text(default, count, 'Kafka')} without fsync, and {local.text(durable, count, 'Kafka')} with it.")
+    return (f"**Fast durable writes.** Braid fsyncs before it acknowledges, and reaches {local.text(durable, count)} of one record each. "
+            f"Kafka reaches {local.text(durable, count, 'Kafka')} with fsync, and {local.text(default, count, 'Kafka')} without.")
 
 
 def replays(site: Figures) -> str:
