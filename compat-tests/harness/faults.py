@@ -15,6 +15,8 @@ class Faults:
         self.library = os.environ.get("BRAID_FAULTY_MACHINE")
         if SANITIZED or not self.library:
             raise unittest.SkipTest("nothing can be preloaded into a program with a sanitizer")
+        # The loader only warns of a missing library, and the broker would run without any fault.
+        assert pathlib.Path(self.library).is_file(), f"{self.library} is missing; build the tests first"
         self.directory = tempfile.TemporaryDirectory(prefix="braid-faults-")
 
     @property
