@@ -189,11 +189,11 @@ class Limits(unittest.TestCase):
                 self.assertLess(each, 4096)
 
     def test_an_empty_broker_needs_little_memory(self):
-        """Most of it is mapped code. Address randomization decides which unused pages are mapped too, by 0.6 MiB, so the smallest of up to 25 starts counts."""
+        """Most of it is mapped code. Address randomization decides which unused pages are mapped too, by 0.3 MiB, so the smallest of five starts counts."""
         if SANITIZED or COVERAGE:
             self.skipTest("instrumented code is larger")
         sizes = []
-        while len(sizes) < 5 or (len(sizes) < 25 and min(sizes) >= 20 * MIB):
+        for _ in range(5):
             with mock.patch("harness.broker.PROGRAM", self.uncached_program()), Broker() as broker:
                 self.warm_up(broker)
                 sizes.append(broker.resident_bytes())
