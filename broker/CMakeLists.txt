@@ -8,7 +8,6 @@ pkg_check_modules(re2 REQUIRED re2)
 find_library(unistring_LIBRARY unistring REQUIRED)
 find_file(gssapi_HEADER gssapi/gssapi_ext.h REQUIRED)  # MIT Kerberos, which is loaded at run time
 find_library(pugixml_LIBRARY pugixml REQUIRED)
-pkg_check_modules(libsystemd REQUIRED IMPORTED_TARGET libsystemd)
 find_path(protozero_INCLUDE_DIR protozero/pbf_reader.hpp REQUIRED)
 
 set(generated ${PROJECT_BINARY_DIR}/generated/broker)
@@ -106,7 +105,7 @@ set(foundation_folders logging runtime config metrics transport security/kerbero
 braid_library(braid_broker_foundation
   FOLDERS ${foundation_folders}
   SOURCES ${generated}/config/key_table.cc ${generated}/config/resource_key_tables.cc
-  DEPS braid_messages braid_storage braid_boost fmt::fmt spdlog::spdlog PkgConfig::libsystemd ${re2_LINK_LIBRARIES} ${unistring_LIBRARY}
+  DEPS braid_messages braid_storage braid_boost fmt::fmt spdlog::spdlog ${re2_LINK_LIBRARIES} ${unistring_LIBRARY}
     ${CMAKE_DL_LIBS})
 add_dependencies(braid_broker_foundation braid_revision)
 set_source_files_properties(runtime/build_info.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # every commit changes it

@@ -14,7 +14,7 @@ import time
 import unittest
 from unittest import mock
 
-from harness.broker import COVERAGE, LOOPS, PROGRAM, SANITIZED, Broker, config_file, eventually, run, start_in_vain
+from harness.broker import COVERAGE, LOOPS, PATIENCE_SECONDS, PROGRAM, SANITIZED, Broker, config_file, eventually, run, start_in_vain
 from harness.records_on_the_wire import create_topic, produce, record_batch
 from harness.wire import Client, api_versions, frame, header
 
@@ -260,6 +260,26 @@ class Logging(unittest.TestCase):
             for port in ports:
                 with Client(port) as client:
                     self.assertEqual(client.exchange(api_versions(3))[:2], (7, 0))
+
+
+class ServiceNotifications(unittest.TestCase):
+    def test_systemd_learns_of_the_start_and_the_stop_at_a_path_or_an_abstract_name(self):
+        path = str(pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-")), "notify"))
+        for name, address in ((path, path), (f"@{path}", f"\0{path}")):
+            with self.subTest(name), socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
+                systemd.bind(address)
+                systemd.settimeout(PATIENCE_SECONDS)
+                with Broker(environment={"NOTIFY_SOCKET": name}) as broker:
+                    self.assertEqual(systemd.recv(100), b"READY=1")
+                    self.assertEqual(broker.stop(), 0)
+                    self.assertEqual(systemd.recv(100), b"STOPPING=1")
+
+    def test_an_unusable_socket_causes_only_a_warning(self):
+        missing = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-")), "missing")
+        for name, cause in ((str(missing), "No such file"), ("relative", "not supported"), (f"{missing}{'x' * 108}", "too long")):
+            with self.subTest(name), Broker(environment={"NOTIFY_SOCKET": name}) as broker:
+                self.assertEqual(broker.stop(), 0)
+                self.assertRegex(broker.log(), f"warning .*cannot notify systemd: .*{cause}.* NOTIFY_SOCKET=")
 
 
 class Configuration(unittest.TestCase):
