@@ -108,6 +108,10 @@ class Dev(unittest.TestCase):
         self.assertEqual(ended.returncode, 3)
         self.assertRegex(calls, r"micromamba create .* gxx_impl_linux-\w+=16\n\Z")
 
+    def test_failures_installs_the_network_tools(self):
+        _, calls = self.dev("failures", {"apt-get": 'echo "apt-get $*" >>calls; test "$1" != install'})
+        self.assertRegex(calls, r"apt-get install .* iproute2 iptables\n")
+
     def test_later_versions_pass(self):
         for compiler in ("g++ (GCC) 17.1.1 20270425 (Red Hat 17.1.1-1)", "x86_64-conda-linux-gnu-g++ (conda-forge gcc 16.2.0-7) 16.2.0"):
             ended, calls = self.dev("deps build", {"cmake": "echo 'cmake version 4.10.0'", "g++": f"echo '{compiler}'", "micromamba": "echo fetched >>calls"})
