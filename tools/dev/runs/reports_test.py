@@ -105,6 +105,10 @@ class ResultsFile(unittest.TestCase):
         of_tests = {title for title in results_file.rows_of(text) if not title.startswith(release_plan.PUBLISHED)}
         self.assertEqual(of_tests - {part.title for part in (parts.FULL | parts.ROTATION).values()}, set())
 
+    def test_paths_in_the_checkout_are_relative(self):
+        outcome = Outcome("a", 1, seconds=1, detail=f"see {results_file.ROOT}/docs and {results_file.ROOT}/build")
+        self.assertEqual(results_file.rows_of(results_file.with_row(results_file.HEADER, outcome, "abc"))["a"].counts, "see docs and build")
+
     def test_clang_tidy_starts_from_its_last_complete_pass_on_committed_code(self):
         for latest, expected in (("passed | new", "new"), ("failed | new", "old"), ("not run | new", "old"), ("passed | new+", "old")):
             text = self.text(f"{lint_jobs.ALL_ROW} | 51 passed | old | 1", f"{lint_jobs.CHANGES_ROW} | {latest} | 1", "a | passed | other | 1")

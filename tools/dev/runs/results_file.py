@@ -43,7 +43,7 @@ def rows_of(text: str) -> dict[str, Row]:
 
 
 def with_row(text: str, outcome: Outcome, commit: str) -> str:
-    """Appends the outcome's row, and removes an older one of the same name."""
+    """Appends the outcome's row, and removes an older one of the same name. Paths in the checkout become relative."""
     rows = [*(row for row in rows_of(text).values() if row.step != outcome.name),
-            Row(outcome.name, result(outcome), commit, f"{outcome.seconds:.0f}", counts(outcome.detail))]
+            Row(outcome.name, result(outcome), commit, f"{outcome.seconds:.0f}", counts(outcome.detail.replace(f"{ROOT}/", "")))]
     return HEADER + "".join("\t".join(row).rstrip() + "\n" for row in rows)
