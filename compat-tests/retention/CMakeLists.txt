@@ -14,4 +14,5 @@ braid_python_test(retention.own_syncs own_syncs_test.py)
 braid_python_test(retention.nearly_full_upgrade nearly_full_upgrade_test.py TIMEOUT 7200 FULL)  # may build the earlier release
 braid_python_test(retention.rollback rollback_test.py TIMEOUT 7200 FULL)  # likewise
 braid_python_test(retention.neighbours neighbours_test.py TIMEOUT 3600 FULL)
+set_tests_properties(retention.neighbours PROPERTIES RUN_SERIAL ON)  # it measures the time until an erasure
 braid_python_test(retention.growth growth_test.py TIMEOUT 3600 FULL)

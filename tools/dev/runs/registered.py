@@ -49,7 +49,8 @@ def tests_of(preset: str) -> list[Test]:
 
 def script_job(prefix: str, test: Test) -> Job:
     return Job(prefix + test.name, test.command, {"BRAID_EVERYDAY": "1"}, pathlib.Path(test.properties["WORKING_DIRECTORY"]),
-               test.properties.get("TIMEOUT", 60), test.properties.get("COST", 0), after=[prefix + name for name in test.properties.get("DEPENDS", ())])
+               test.properties.get("TIMEOUT", 60), test.properties.get("COST", 0), after=[prefix + name for name in test.properties.get("DEPENDS", ())],
+               alone=test.properties.get("RUN_SERIAL", False))
 
 
 def unit_jobs(prefix: str, tests: Sequence[Test], is_subset: bool) -> list[Job]:

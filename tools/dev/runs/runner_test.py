@@ -2,6 +2,7 @@
 
 import contextlib
 import io
+import itertools
 import os
 import pathlib
 import re
@@ -232,6 +233,14 @@ class ThisProject(unittest.TestCase):
                 self.assertTrue(jobs)
                 if re.search(r"skipUnless\(.*FULL", script.read_text()):
                     self.assertTrue(any("BRAID_FULL" in job.environment or "BRAID_FULL=1" in job.command for job in jobs))
+
+    def test_a_script_that_one_part_runs_alone_is_not_run_beside_others_by_another(self):
+        def script_and_arguments(job):
+            return tuple(itertools.dropwhile(lambda word: not word.endswith(".py"), job.command))
+
+        timed = {script_and_arguments(job) for job in self.jobs if job.alone} - {()}
+        self.assertIn((str(parts.TESTS / "retention/neighbours_test.py"),), timed)
+        self.assertEqual([job.name for job in self.jobs if not job.alone and script_and_arguments(job) in timed], [])
 
     def test_the_pages_that_unit_tests_read_are_among_their_inputs(self):
         tree = inputs.Inputs(builds.ROOT)
