@@ -99,7 +99,12 @@ class Groups(unittest.TestCase):
 class Files(unittest.TestCase):
     @staticmethod
     def descriptors(broker):
-        return len(list(pathlib.Path(f"/proc/{broker.process.pid}/fd").iterdir()))
+        """The lowest of several counts, because checkpoints and the preparation of log files open up to four more for a moment."""
+        counts = []
+        for _ in range(20):
+            counts.append(len(list(pathlib.Path(f"/proc/{broker.process.pid}/fd").iterdir())))
+            time.sleep(0.01)
+        return min(counts)
 
     def descriptors_as_the_log_grows(self, broker):
         batch, counts = record_batch(value=bytes(MIB // 4)), []
@@ -118,7 +123,8 @@ class Files(unittest.TestCase):
     def test_descriptors_do_not_grow_with_the_files_of_the_log(self):
         with Broker({"commitlog.file.bytes": str(MIB), "fetch.zero.copy.enable": "false"}) as broker:
             counts = self.descriptors_as_the_log_grows(broker)
-            self.assertLessEqual(counts[-1], counts[-2] + 1, counts)
+            # A slow fsync can outlast all samples of a count. A leaked descriptor is never closed.
+            eventually(lambda: self.descriptors(broker) <= counts[-2] + 1, f"no more descriptors than 20 files earlier: {counts}")
             self.assertLess(max(counts), counts[0] + 20, f"some files stay open to be read again: {counts}")
 
     def test_mapped_files_take_a_bounded_share_of_descriptors_and_return_it(self):
