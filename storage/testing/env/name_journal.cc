@@ -27,21 +27,18 @@ void add_removed_directory(const NameChange& change, const NameTree& tree, std::
 const NameTree::Directory& NameTree::names(std::uint64_t directory) const {
   static const Directory empty;
   const auto found = directories_.find(directory);
-  return found == directories_.end() ? empty : *found->second;
+  return found == directories_.end() ? empty : found->second;
 }
 
 void NameTree::apply(const NameChange& change) {
   for (const NameEdit& edit : change) {
-    auto changed = std::make_shared<Directory>(names(edit.directory));
+    Directory& changed = directories_[edit.directory];
     if (edit.node)
-      changed->insert_or_assign(edit.name, *edit.node);
+      changed.insert_or_assign(edit.name, *edit.node);
     else
-      changed->erase(edit.name);
+      changed.erase(edit.name);
     // One without names needs no entry; so what is removed leaves nothing behind.
-    if (changed->empty())
-      directories_.erase(edit.directory);
-    else
-      directories_.insert_or_assign(edit.directory, std::move(changed));
+    if (changed.empty()) directories_.erase(edit.directory);
   }
 }
 

@@ -2,7 +2,6 @@
 
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -33,7 +32,7 @@ struct NameEdit {
 /// Edits that a crash keeps or loses together: a rename has two, everything else one.
 using NameChange = std::vector<NameEdit>;
 
-/// Which names lead to which nodes. Copies share directories. A value; one thread at a time.
+/// Which names lead to which nodes. A value; one thread at a time.
 class NameTree {
  public:
   using Directory = std::map<std::string, Node, std::less<>>;
@@ -45,7 +44,7 @@ class NameTree {
   std::set<std::uint64_t> reachable() const;
 
  private:
-  std::map<std::uint64_t, std::shared_ptr<const Directory>> directories_;
+  std::map<std::uint64_t, Directory> directories_;
 };
 
 /// The names of a MemoryDisk as seen, as on the disk, and the changes between, per directory: a directory's sync makes
