@@ -1,5 +1,6 @@
 #include "broker/metadata/state.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "broker/config/settings.h"
@@ -60,6 +61,14 @@ std::shared_ptr<const Config> altered(std::shared_ptr<const Config> beneath, std
 std::shared_ptr<const TopicSettings> with_state_of(const TopicSettings& before,
                                                    std::shared_ptr<const TopicSettings> derived) {
   return with_remote_state(with_mirror_state(std::move(derived), before.mirror), before.remote);
+}
+
+/// The cleaner never copies the segments of an internal topic, so trimmed records keep their space until their whole
+/// segment is obsolete.
+std::shared_ptr<const TopicSettings> with_small_segments(TopicSettings settings) {
+  constexpr std::int64_t kInternalSegmentBytesMax = std::int64_t{1} << 20;
+  settings.segments.bytes = std::min(settings.segments.bytes, kInternalSegmentBytesMax);
+  return std::make_shared<const TopicSettings>(std::move(settings));
 }
 
 }  // namespace
@@ -145,6 +154,7 @@ MetadataImage& MetadataState::changed_image() {
 }
 
 void MetadataState::put(TopicImage topic) {
+  if (is_internal_topic(topic.name)) topic.settings = with_small_segments(*topic.settings);
   changed_topics_.insert(topic.id);
   MetadataImage& image = changed_image();
   if (const TopicImage* before = image.find(topic.id)) {

@@ -1,6 +1,8 @@
 """Consumer groups (KIP-848) in a running broker: regular expressions, ACLs, configuration, restarts and what operators see."""
 
+import contextlib
 import json
+import pathlib
 import re
 import struct
 import tempfile
@@ -157,6 +159,30 @@ class ConsumerGroups(unittest.TestCase):
         def groups():
             return {key[4:8] for _, key, _ in session.fetch("__consumer_offsets", offset=1, wait_ms=100).records}
         eventually(lambda: groups() == {"idle", "busy"}, "the live records")
+
+    def test_the_log_per_partition_frees_the_space_of_an_expired_history(self):
+        directory = self.enterContext(tempfile.TemporaryDirectory(prefix="braid-"))
+        port = self.start({"log.dirs": directory, "storage.layout": "partition"}).port
+        admin, partitions = Admin(port), range(10)
+        create_topic(port, "t", len(partitions))
+
+        def disk_bytes():
+            return sum(file.stat().st_size for file in pathlib.Path(directory, "shard-0/__consumer_offsets-0").glob("*.log"))
+
+        with GroupClient(port) as client:
+            for offset in range(90):
+                client.commit("g", "t", dict.fromkeys(partitions, offset), metadata="m" * 4000)
+            self.assertGreater(disk_bytes(), 3 << 20)
+            self.assertEqual(admin.configure(TOPIC, "__consumer_offsets", {"delete.retention.ms": 0}), 0)
+            client.commit("g", "t", {0: 90})
+
+            def is_freed():
+                with contextlib.suppress(FileNotFoundError):  # a segment was deleted meanwhile
+                    return disk_bytes() < (1 << 20) + 100_000
+                return False
+
+            eventually(is_freed, "at most 1 MiB beside the live records")
+            self.assertEqual(client.committed("g", "t", [0, 1]), {0: 90, 1: 89})
 
     def test_aborted_offsets_are_trimmed(self):
         directory = self.enterContext(tempfile.TemporaryDirectory(prefix="braid-"))
