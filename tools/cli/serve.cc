@@ -257,6 +257,7 @@ int run_broker(Prepared& prepared, const ServeOptions& options, Authentication& 
   TestOptions test_options{.allows_faults = options.dev, .stops_with_input = options.supervised};
   if (options.supervised)
     test_options.on_ready = [&prepared](const std::vector<AdvertisedAddress>& addresses) {
+      finish_logging();  // so that a supervisor finds the start in the log, even if it kills the broker at once
       static_cast<void>(print(ready_line(addresses, prepared)));  // it reports its own failure
     };
   std::string problem;
