@@ -10,6 +10,7 @@
 #include "broker/config/cluster_settings.h"
 #include "broker/config/endpoint.h"
 #include "broker/config/excerpt.h"
+#include "broker/config/internal_segments.h"
 #include "broker/config/kafka_cluster.h"
 #include "broker/config/storage_design.h"
 #include "broker/config/value.h"
@@ -50,6 +51,16 @@ void warn_of_late_heartbeats(const Config& config, ConfigNotices& notices) {
     if (config.integer(key) >= config.integer(prefix + "session.timeout.ms"))
       notices.add({true, key, "is not below " + prefix + "session.timeout.ms, so members will time out"});
   }
+}
+
+void warn_of_large_internal_segments(const Config& config, ConfigNotices& notices) {
+  for (const char* const key : {"offsets.topic.segment.bytes", "transaction.state.log.segment.bytes",
+                                "share.coordinator.state.topic.segment.bytes"})
+    if (config.given(key) && config.integer(key) > kInternalSegmentBytesMax)
+      notices.add({.warning = true,
+                   .key = key,
+                   .text = "does not enlarge the segments: internal topics roll at " +
+                           std::to_string(kInternalSegmentBytesMax >> 20) + " MiB"});
 }
 
 void warn_of_unused_object_stores(const Config& config, ConfigNotices& notices) {
@@ -195,6 +206,7 @@ DerivedSettings derive_settings(const Config& config, std::string_view host_name
   cluster_settings(config, derived.problems);  // only for its problems
   warn_of_kafka_cluster(config, derived.notices);
   warn_of_late_heartbeats(config, derived.notices);
+  warn_of_large_internal_segments(config, derived.notices);
   warn_of_unused_object_stores(config, derived.notices);
   settings.http = http_settings(config, derived);
   reject_shared_addresses(config, settings, derived.problems);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/config/internal_segments.h"
 #include "broker/config/settings.h"
 #include "broker/logging/warn_once.h"
 #include "broker/metadata/cluster_records.h"
@@ -63,10 +64,7 @@ std::shared_ptr<const TopicSettings> with_state_of(const TopicSettings& before,
   return with_remote_state(with_mirror_state(std::move(derived), before.mirror), before.remote);
 }
 
-/// The cleaner never copies the segments of an internal topic, so trimmed records keep their space until their whole
-/// segment is obsolete.
 std::shared_ptr<const TopicSettings> with_small_segments(TopicSettings settings) {
-  constexpr std::int64_t kInternalSegmentBytesMax = std::int64_t{1} << 20;
   settings.segments.bytes = std::min(settings.segments.bytes, kInternalSegmentBytesMax);
   return std::make_shared<const TopicSettings>(std::move(settings));
 }

@@ -1,5 +1,6 @@
 """A broker for development: what it leaves behind, and what it says."""
 
+import itertools
 import json
 import pathlib
 import re
@@ -11,7 +12,7 @@ import tempfile
 import unittest
 
 from harness import compile_jobs
-from harness.broker import PATIENCE_SECONDS, PROGRAM, Broker, run, start_in_vain
+from harness.broker import PATIENCE_SECONDS, PROGRAM, READY, Broker, run, start_in_vain
 from harness.records_on_the_wire import create_topic, fetch, produce
 from harness.server_process import clean_environment
 from harness.wire import Client
@@ -147,6 +148,20 @@ class Supervised(unittest.TestCase):
         with Client(ready["port"]) as client:
             self.assertEqual(produce(client, "t", 0).error, 0)
         self.assertEqual((broker.communicate(timeout=PATIENCE_SECONDS)[0], broker.returncode, list(self.temporary.iterdir())), (b"", 0, []))
+
+    def test_the_log_of_the_start_is_written_before_the_ready_line(self):
+        for _ in range(10):  # the log has a thread of its own, which often wins the race
+            with subprocess.Popen([PROGRAM, "serve", "--dev", "--supervised"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                                  text=True, env=clean_environment({"TMPDIR": str(self.temporary)})) as broker:
+                log = "".join(itertools.takewhile(lambda line: '"bootstrap_servers"' not in line, broker.stdout))
+                broker.communicate(timeout=PATIENCE_SECONDS)
+            self.assertIn(READY, log)
+
+    def test_it_warns_of_segment_sizes_that_internal_topics_do_not_reach(self):
+        _, ready = self.start("--override=offsets.topic.segment.bytes=1048577", "--override=transaction.state.log.segment.bytes=1048576",
+                              "--override=share.coordinator.state.topic.segment.bytes=104857600")
+        self.assertEqual([warning.split()[0] for warning in ready["warnings"] if "internal topics roll at 1 MiB" in warning],
+                         ["offsets.topic.segment.bytes", "share.coordinator.state.topic.segment.bytes"])
 
     def test_a_signal_together_with_the_end_of_its_input_is_no_forced_shutdown(self):
         broker, _ = self.start()
