@@ -1,6 +1,7 @@
 #include "broker/logging/log_writer.h"
 
 #include <poll.h>
+#include <pthread.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -108,6 +109,7 @@ bool LogWriter::flush(std::chrono::milliseconds patience) {
 }
 
 void LogWriter::write_all(Queue& queue) {
+  static_cast<void>(::pthread_setname_np(::pthread_self(), "braid-log"));  // for `top -H`, and for tests that read logs
   std::unique_lock lock(queue.mutex);
   while (true) {
     queue.changed.wait(lock, [&] { return queue.waits() || queue.closed; });

@@ -4,7 +4,7 @@ import tempfile
 import unittest
 
 from harness.admin_calls import BROKER, TOPIC, create_partitions, create_topics, set_config
-from harness.broker import Broker
+from harness.broker import Broker, eventually
 from harness.group_calls import GroupClient
 from harness.records_on_the_wire import create_topic, delete_topic
 from harness.wire import Client
@@ -36,6 +36,11 @@ class Events(unittest.TestCase):
                      "rebalance completed group=g generation=1 members=1", "rebalance completed group=g generation=2 members=0"):
             self.assertRegex(broker.log(), line)
         self.assertNotIn("no effect", broker.log())
+
+    def test_the_harness_finds_the_thread_that_it_waits_for_before_it_reads_the_log(self):
+        with Broker() as broker:
+            eventually(lambda: list(broker.log_threads().values()) == ["S"], "one sleeping log thread")
+        self.assertEqual(broker.log_threads(), {})
 
     def test_a_missing_feature_or_an_ineffective_key_warns_once(self):
         with Broker() as broker, Client(broker.port) as client:

@@ -1,5 +1,6 @@
 """A broker of our own, started on a free port, and everything a test wants to know about it."""
 
+import contextlib
 import os
 import pathlib
 import re
@@ -18,6 +19,7 @@ LAYOUT = os.environ.get("BRAID_LAYOUT")  # None: the broker's default
 SANITIZED = bool(os.environ.get("BRAID_SANITIZED"))
 COVERAGE = bool(os.environ.get("BRAID_COVERAGE"))  # gcov's counters add about 30 MiB to the process
 PATIENCE_SECONDS = 60 * TIMEOUT_FACTOR  # for what must happen; never waited out when it does
+LOG_WAIT_SECONDS_MAX = 5 * TIMEOUT_FACTOR  # a broker that logs without pause is read as it is
 READY = "Transitioning from RECOVERY to RUNNING"
 TEST_DEFAULTS = {
     "loop.threads": LOOPS,
@@ -59,7 +61,24 @@ class BraidProcess(ServerProcess):
         return [self.program, "serve", *self.arguments, *self.overrides()]
 
     def is_started(self):
-        return READY in self.log()
+        return READY in super().log()
+
+    def log_threads(self) -> dict[int, str]:
+        """The state letter of each thread that writes a log, by thread id."""
+        states = {}
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # the process has ended
+            for thread in pathlib.Path(f"/proc/{self.process.pid}/task").iterdir() if self.running else ():
+                with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # the thread has ended
+                    if state := re.match(rb"\d+ \(braid-log\) (.)", (thread / "stat").read_bytes()):
+                        states[int(thread.name)] = state[1].decode()
+        return states
+
+    def log(self) -> str:
+        """Includes the lines of the requests that were answered: a thread writes them later, and this waits until it sleeps again."""
+        deadline = time.monotonic() + LOG_WAIT_SECONDS_MAX
+        while {"R", "D"} & set(self.log_threads().values()) and time.monotonic() < deadline:
+            time.sleep(0.001)
+        return super().log()
 
 
 class Broker(BraidProcess):
