@@ -4,6 +4,7 @@
 #include <span>
 
 #include "broker/directories/limits.h"
+#include "broker/directories/placement/epoch_copy.h"
 #include "broker/indexing/queue_format_service.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/read/planned_reads.h"
@@ -135,22 +136,9 @@ Result<void> PartitionCopy::create(const Partition& original, Offset start) {
   return note(created.end_position);
 }
 
-/// Epochs may begin in a gap, or have no records at all.
 Result<void> PartitionCopy::advance_to(std::span<const storage::EpochStart> epochs, Offset end,
                                        const storage::Batch& next) {
-  storage::LogStore& log = target_.log();
-  // This runs for each batch, so it must not visit all epochs of an old partition.
-  auto first = epochs.begin();
-  if (const auto known = log.view(*copy_).epochs; !known.empty())
-    first = std::ranges::upper_bound(epochs, known.back().epoch, {}, &storage::EpochStart::epoch);
-  for (const storage::EpochStart& epoch : std::span(first, epochs.end())) {
-    const storage::PartitionView copied = log.view(*copy_);
-    if (epoch.start > end) break;
-    if (!copied.epochs.empty() && epoch.epoch <= copied.epochs.back().epoch) continue;
-    if (epoch.start > copied.end) TRY_DO(note(log.skip_to(*copy_, epoch.start, next, kCopyPurpose)));
-    TRY_DO(note(log.start_epoch(*copy_, epoch.epoch)));
-  }
-  return note(log.skip_to(*copy_, end, next, kCopyPurpose));
+  return note(copy_gap_and_epochs(target_.log(), *copy_, epochs, end, next, kCopyPurpose));
 }
 
 Result<void> PartitionCopy::append_read(const Partition& original) {
