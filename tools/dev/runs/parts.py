@@ -73,6 +73,11 @@ def lasting(seconds: float, part: Part) -> Part:
     return single(dataclasses.replace(part.job, expected_seconds=seconds))
 
 
+def combined(title: str, *parts: Part) -> Part:
+    """One part whose jobs can use several cores."""
+    return Part(title, lambda: [job for part in parts for job in part.jobs()])
+
+
 def with_new_seeds(part: Part) -> Part:
     return dataclasses.replace(part, jobs=lambda: [dataclasses.replace(job, repeats=True) for job in part.jobs()])
 
@@ -262,7 +267,10 @@ FULL = {
 
 ROTATION = {
     "groups under kills": with_new_seeds(script("groups whose members and broker are killed", "frames/group_soak_test.py")),
-    "directory simulation": with_new_seeds(random_test("simulated data directories", "broker/directory_simulation_test", "*")),
+    "directory simulation": with_new_seeds(combined("simulated data directories",
+                                                    random_test("simulated directories, shared log", "broker/directory_simulation_test", "-*/partition"),
+                                                    random_test("simulated directories, log per partition", "broker/directory_simulation_test",
+                                                                "*/partition"))),
     "cluster simulation": with_new_seeds(random_test("whole clusters in memory, under faults", "broker/cluster_simulation_test", "*")),
     "schedule simulation": with_new_seeds(random_test("schedule topics under faults", "broker/broker_test", "ScheduleSimulation.*")),
     "soak": with_new_seeds(script("every feature at once, under faults for 30 minutes", "history/soak_test.py", BRAID_SOAK_FAULTS="1")),
