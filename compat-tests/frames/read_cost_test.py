@@ -32,11 +32,11 @@ def io_counter(broker, name):
     return int(dict(line.split(": ") for line in lines)[name])
 
 
-def interleave(broker, partitions, rounds, batch=BATCH):
+def interleave(broker, partitions, rounds, batch=BATCH, batches_in_flight=500):
     """Appends one batch to each partition of "t" in turn."""
     data = [{"name": "t", "partition_data": [{"index": index, "records": batch} for index in range(partitions)]}]
     sent = request("produce", PRODUCE_VERSION, {"acks": 1, "timeout_ms": 60_000, "topic_data": data})
-    window = max(1, 500 // partitions)
+    window = max(1, batches_in_flight // partitions)
     with Client(broker.port) as client:
         for done in range(0, rounds, window):
             count = min(window, rounds - done)
@@ -172,7 +172,7 @@ class ReadCost(unittest.TestCase):
     def test_async_writes_are_read_back_from_the_page_cache(self):
         with Broker({"commitlog.tail.bytes": MIB, "flush.mode": "async", **LARGE_RESPONSES, **SHARED_LOG}) as broker, Client(broker.port) as client:
             create_topic(broker.port, "t", 40)
-            interleave(broker, 40, 1024)
+            interleave(broker, 40, 1024, batches_in_flight=40)  # larger writes bypass the page cache on a machine where it is slow
             before = io_counter(broker, "read_bytes")
             client.send(fetch_many_request(range(40)))
             self.assertEqual(receive_fetch(client), [(0, 1024)] * 40)
