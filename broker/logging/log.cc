@@ -142,7 +142,7 @@ std::optional<LogLevel> parse_log_level(std::string_view text) {
 
 void start_logging(LogFormat format, LogLevel level, bool colours) { set_output(output(), format, level, colours); }
 
-void finish_logging() { output().writer->flush(std::chrono::milliseconds(kLogFlushMsMax)); }
+void flush_log() { output().writer->flush(std::chrono::milliseconds(kLogFlushMsMax)); }
 
 void log(LogLevel level, std::string_view component, std::string_view message, std::initializer_list<LogField> fields) {
   if (!log_is_on(level)) return;

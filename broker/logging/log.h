@@ -26,8 +26,8 @@ void log(LogLevel level, std::string_view component, std::string_view message,
 void log_data_loss(LogLevel level, std::string_view component, std::string_view message,
                    std::initializer_list<LogField> fields);
 
-/// Before the program ends: waits for the last lines to leave, kLogFlushMsMax at most.
-void finish_logging();
+/// Waits until the queued lines are written, for kLogFlushMsMax at most.
+void flush_log();
 
 bool log_is_on(LogLevel level);
 /// The lowest that is logged. Any thread.

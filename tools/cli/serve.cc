@@ -257,7 +257,7 @@ int run_broker(Prepared& prepared, const ServeOptions& options, Authentication& 
   TestOptions test_options{.allows_faults = options.dev, .stops_with_input = options.supervised};
   if (options.supervised)
     test_options.on_ready = [&prepared](const std::vector<AdvertisedAddress>& addresses) {
-      finish_logging();  // so that a supervisor finds the start in the log, even if it kills the broker at once
+      flush_log();  // so that a supervisor finds the start in the log, even if it kills the broker at once
       static_cast<void>(print(ready_line(addresses, prepared)));  // it reports its own failure
     };
   std::string problem;
@@ -269,7 +269,7 @@ int run_broker(Prepared& prepared, const ServeOptions& options, Authentication& 
     if (problem.empty()) {
       const int exit_code = broker.run();
       if (!broker.may_have_hung_threads()) return exit_code;
-      finish_logging();
+      flush_log();
       std::_Exit(exit_code);
     }
   } catch (const std::exception& failure) {
@@ -380,7 +380,7 @@ int serve(const ServeOptions& options) {
   install_out_of_memory_handlers();
   start_logging(options.log_format, options.log_level, colours_wanted());
   const int exit_code = prepare_and_act(options);
-  finish_logging();
+  flush_log();
   return exit_code;
 }
 

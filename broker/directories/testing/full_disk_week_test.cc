@@ -138,7 +138,7 @@ TEST_P(FullDiskWeek, DeletingWorksAfterwardsAndWritesResume) {
   if (child == 0) {
     start_deterministic_threads(1);
     pass_week();
-    finish_logging();
+    flush_log();
     static_cast<void>(std::fflush(nullptr));  // the exit status has the result
     ::_exit(HasFailure() ? 1 : 0);
   }

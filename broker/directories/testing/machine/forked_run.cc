@@ -59,7 +59,7 @@ SimulationOutcome run_forked(std::uint64_t seed, std::chrono::seconds cpu_time_m
 }
 
 void end_forked_run() {
-  finish_logging();
+  flush_log();
   ::_exit(0);
 }
 

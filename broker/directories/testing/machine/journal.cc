@@ -27,7 +27,7 @@ std::string journal_time() {
 }  // namespace
 
 void count_event(std::string_view what, std::string_view detail, std::size_t count) {
-  finish_logging();
+  flush_log();
   fmt::print(stderr, "{}{} {}: {} [{}]\n", kCountedPrefix, count, what, detail, journal_time());
 }
 
@@ -41,7 +41,7 @@ void write_tallies() {
 
 void report_violation(std::string_view invariant, std::string_view detail) {
   journal_has_violations = true;
-  finish_logging();
+  flush_log();
   fmt::print(stderr, "{}{}: {} [{}]\n", kViolationPrefix, invariant, detail, journal_time());
 }
 
@@ -58,7 +58,7 @@ std::string read_journal(int descriptor, std::size_t begin) {
 }
 
 std::string own_journal(std::size_t begin) {
-  finish_logging();
+  flush_log();
   return read_journal(STDERR_FILENO, begin);
 }
 
