@@ -8,7 +8,8 @@ namespace braid::broker {
 
 CopyExtent CopyExtent::of(const storage::PartitionView& view) {
   return {view.start, view.end, view.compacted_end,
-          view.epochs.empty() ? storage::LeaderEpoch{0} : view.epochs.back().epoch};
+          view.epochs.empty() ? storage::LeaderEpoch{0} : view.epochs.back().epoch,
+          std::ranges::equal(view.kept_state, kUnfinishedCopyState)};
 }
 
 bool was_created_anew(const CopyExtent& recorded, const CopyExtent& spare) {
@@ -37,6 +38,10 @@ storage::Offset comparison_start(const CopyExtent& first, const CopyExtent& seco
   const storage::Offset start = std::max(first.start, second.start);
   const storage::Offset uncompacted = std::max({start, first.compacted_end, second.compacted_end});
   return uncompacted < std::min(first.end, second.end) ? uncompacted : start;
+}
+
+bool has_expired(const CopyExtent& spare, const CopyExtent& served, storage::Offset log_start) {
+  return spare.is_unfinished && spare.end <= log_start && !was_created_anew(served, spare);
 }
 
 std::optional<storage::Offset> contest_start(const CopyExtent& recorded, const CopyExtent& spare) {

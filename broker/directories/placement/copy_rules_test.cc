@@ -67,6 +67,17 @@ TEST(CopyRules, AnEpochFromACrashDoesNotMakeACopyNew) {
   EXPECT_TRUE(was_created_anew(copy(0, 5, 0, kEpochAfterLossMin), copy(0, 9, 0, 2)));
 }
 
+TEST(CopyRules, OnlyAnUnfinishedCopyBelowTheLogStartExpires) {
+  CopyExtent spare = copy(2, 7);
+  EXPECT_FALSE(has_expired(spare, copy(7, 12), storage::Offset{7}));
+  spare.is_unfinished = true;
+  EXPECT_TRUE(has_expired(spare, copy(7, 12), storage::Offset{7}));
+  EXPECT_FALSE(has_expired(spare, copy(6, 12), storage::Offset{6}));
+  EXPECT_FALSE(has_expired(spare, copy(0, 12, 9), storage::Offset{0})) << "compacted";
+  EXPECT_FALSE(has_expired(spare, copy(9, 12), storage::Offset{0})) << "tiered";
+  EXPECT_FALSE(has_expired(spare, copy(7, 12, 0, kEpochAfterLossMin), storage::Offset{7}));
+}
+
 TEST(CopyRules, ComparisonsLeaveOutWhatRetentionAndCompactionHaveChanged) {
   EXPECT_EQ(comparison_start(copy(0, 9), copy(3, 7)).value, 3);
   EXPECT_EQ(comparison_start(copy(0, 9, 5), copy(3, 7)).value, 5);

@@ -9,6 +9,7 @@
 #include "broker/directories/placement/directory_choice.h"
 #include "broker/directories/placement/loss_reports.h"
 #include "broker/directories/placement/remote_continuation.h"
+#include "broker/directories/placement/stored_copy.h"
 #include "broker/logging/log.h"
 #include "broker/logging/warn_once.h"
 #include "broker/metadata/applied_metadata.h"
@@ -460,7 +461,10 @@ std::vector<Partition*> DirectoryPlacement::open_recorded(const Round& round) {
       const auto presence = is_damaged ? ReplicaPresence::kReturnedDamaged : ReplicaPresence::kReturned;
       if ((started_ || is_damaged) && !offline_.may_return(key, presence)) continue;
     }
-    if (!metadata_.clustered() && continue_remote_log(*place.store, *place.stored, *topic, key.second).has_error()) {
+    Result<void> prepared = directories_return ? clear_unfinished_mark(*place.store, *place.stored) : protocol::ok();
+    if (prepared.has_value() && !metadata_.clustered())
+      prepared = continue_remote_log(*place.store, *place.stored, *topic, key.second);
+    if (prepared.has_error()) {
       postponed_.insert(key);
       work_.fire();
       continue;

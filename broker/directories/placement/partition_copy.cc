@@ -1,9 +1,9 @@
 #include "broker/directories/placement/partition_copy.h"
 
 #include <algorithm>
-#include <span>
 
 #include "broker/directories/limits.h"
+#include "broker/directories/placement/copy_rules.h"
 #include "broker/directories/placement/epoch_copy.h"
 #include "broker/indexing/queue_format_service.h"
 #include "broker/partition/hosted_store.h"
@@ -126,19 +126,20 @@ Result<void> PartitionCopy::note(const Result<storage::LogPosition>& position) {
 }
 
 Result<void> PartitionCopy::create(const Partition& original, Offset start) {
-  if (copy_) return protocol::ok();
-  const storage::QueueId queue{key_.second};
-  protocol::check(&original.store() != &target_, "the leftover that a move deletes is not the original");
-  if (const auto leftover = target_.log().find(key_.first, queue)) TRY_DO(target_.log().remove(*leftover));
-  TRY(const storage::Created created, target_.log().create({key_.first, original.topic().name, queue, start}));
-  copy_ = created.partition;
-  keep_queue_format(original.store(), target_, key_.first, queue);
-  return note(created.end_position);
-}
-
-Result<void> PartitionCopy::advance_to(std::span<const storage::EpochStart> epochs, Offset end,
-                                       const storage::Batch& next) {
-  return note(copy_gap_and_epochs(target_.log(), *copy_, epochs, end, next, kCopyPurpose));
+  if (!copy_) {
+    const storage::QueueId queue{key_.second};
+    protocol::check(&original.store() != &target_, "the leftover that a move deletes is not the original");
+    if (const auto leftover = target_.log().find(key_.first, queue)) TRY_DO(target_.log().remove(*leftover));
+    TRY(const storage::Created created, target_.log().create({key_.first, original.topic().name, queue, start}));
+    copy_ = created.partition;
+    copied_to_ = created.end_position;
+    keep_queue_format(original.store(), target_, key_.first, queue);
+  }
+  if (is_marked_) return protocol::ok();
+  target_.log().keep_state(*copy_, target_.log().view(*copy_).start, kUnfinishedCopyState);
+  TRY_DO(note(target_.parts().relocation->layout().persist_state(*copy_)));
+  is_marked_ = true;
+  return protocol::ok();
 }
 
 Result<void> PartitionCopy::append_read(const Partition& original) {
@@ -150,7 +151,7 @@ Result<void> PartitionCopy::append_read(const Partition& original) {
     TRY_DO(create(original, std::min(base, next_)));
     storage::Batch batch = copied_batch(original, bytes, storage::LeaderEpoch{header.partition_leader_epoch()},
                                         registry_.lane().clock().wall_now());
-    TRY_DO(advance_to(original.view().epochs, base, batch));
+    TRY_DO(note(copy_gap_and_epochs(target_.log(), *copy_, original.view().epochs, base, batch, kCopyPurpose)));
     if (const auto epochs = target_.log().view(*copy_).epochs; !epochs.empty())
       batch.epoch = std::max(batch.epoch, epochs.back().epoch);
     TRY(const storage::Appended appended, target_.log().append_at(*copy_, base, batch, kCopyPurpose));
@@ -169,7 +170,7 @@ Result<void> PartitionCopy::copy_state(const Partition& original) {
   const Offset end = original.view().end;
   const storage::GapBatch gap = storage::make_gap_batch(1, 0);
   const storage::Batch next = copied_batch(original, gap, original.leader_epoch(), registry_.lane().clock().wall_now());
-  TRY_DO(advance_to(original.view().epochs, end, next));
+  TRY_DO(note(copy_gap_and_epochs(target_.log(), *copy_, original.view().epochs, end, next, kCopyPurpose)));
   const ProducerTable& producers = original.producers();
   target_.log().keep_state(*copy_, producers.reversible_from().value_or(end), producers.encode());
   TRY_DO(note(target_.parts().relocation->layout().persist_state(*copy_)));

@@ -4,7 +4,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <span>
 #include <utility>
 
 #include "broker/directories/placement/placement_rules.h"
@@ -55,8 +54,6 @@ class PartitionCopy {
   protocol::Result<void> append_read(const Partition& original);
   protocol::Result<void> copy_state(const Partition& original);
   protocol::Result<void> create(const Partition& original, storage::Offset start);
-  protocol::Result<void> advance_to(std::span<const storage::EpochStart> epochs, storage::Offset end,
-                                    const storage::Batch& next);
   protocol::Result<void> note(const protocol::Result<storage::LogPosition>& position);
 
   PartitionRegistry& registry_;
@@ -69,6 +66,7 @@ class PartitionCopy {
   storage::Offset next_;
   storage::LogPosition copied_to_;  // in the target
   storage::ReadBatches read_;
+  bool is_marked_ = false;  // as unfinished
   bool caught_up_ = false;
 };
 

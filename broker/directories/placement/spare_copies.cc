@@ -259,6 +259,9 @@ asio::awaitable<Result<SpareState>> SpareCopies::save(Place place, HostedStore& 
   const std::string topic = spares_.at(place).topic;
   const StoredCopy copy(registry_.lane().loop(), store, place.first);
   const StoredCopy served(registry_.lane().loop(), recorded, place.first);
+  const Partition* const partition = registry_.find(place.first.first, place.first.second);
+  if (partition != nullptr && has_expired(copy.extent(), served.extent(), partition->log_start()))
+    co_return SpareState::kSaved;
   Result<storage::Offset> from = spares_.at(place).unsaved.value_or(copy.extent().start);
   if (!spares_.at(place).unsaved && !was_created_anew(served.extent(), copy.extent()))
     from = co_await copy.find_own_records(served, comparison_start(copy.extent(), served.extent()));

@@ -15,6 +15,7 @@
 #include "broker/replication/service/limits.h"
 #include "broker/testing/memory_volumes.h"
 #include "broker/testing/test_requests.h"
+#include "protocol/messages/21_delete_records.h"
 #include "storage/inspect/read_only_files.h"
 
 namespace braid::broker::spare_copies_test {
@@ -76,7 +77,17 @@ class DivergedCopies : public testing::Test {
     node.reset();
     volumes.set_reachable("/b", true);
   }
-  void start(const char* log_dirs) { node.emplace(TestNode::Settings{{"log.dirs", log_dirs}}, volumes); }
+  void start(const char* log_dirs, TestNode::Settings settings = {}) {
+    settings.insert(settings.end(), {{"log.dirs", log_dirs}, {"storage.layout", layout}});
+    node.emplace(settings, volumes);
+  }
+  void delete_records_below(std::int64_t offset) {
+    const protocol::DeleteRecordsRequest::DeleteRecordsPartition below{.partition_index = 0, .offset = offset};
+    const protocol::DeleteRecordsRequest::DeleteRecordsTopic topics{.name = "t", .partitions = {&below, 1}};
+    node->ask<protocol::DeleteRecordsResponse>(
+        protocol::DeleteRecordsRequest{.topics = {&topics, 1}, .timeout_ms = 60'000}, 2);
+    ASSERT_EQ(partition().view().start.value, offset);
+  }
   void write(const std::string& value) {
     ASSERT_EQ(produce(*node, batch_of_values({value})).error, protocol::ErrorCode::kNone);
   }
@@ -117,6 +128,7 @@ class DivergedCopies : public testing::Test {
     EXPECT_EQ(stored(*node), served);
   }
 
+  std::string layout = "commitlog";
   MemoryVolumes volumes;
   std::optional<TestNode> node;
   protocol::Uuid topic;
@@ -160,23 +172,52 @@ TEST_F(DivergedCopies, APowerLossAsTheCopyIsDeletedNeitherLosesNorRepeatsTheFile
   expect_only_the_moved_records_saved();
 }
 
-/// It has the same tools, but begins with empty directories.
-class CopyOfAMove : public DivergedCopies {
+TEST_F(DivergedCopies, ACopyThatWasServedIsSetAsideAlthoughTheServedLogStartsAfterIt) {
+  volumes.set_reachable("/b", false);
+  start("/backup,/b");
+  write("later");
+  delete_records_below(3);
+  node.reset();
+  volumes.set_reachable("/b", true);
+  start("/backup,/b");
+  await([&] { return !find_stored(second(), topic, 0); });
+  const std::vector<std::string> files = saved_files();
+  ASSERT_EQ(files.size(), 1U);
+  EXPECT_NE(files[0].find("moved"), files[0].rfind("moved"));
+}
+
+/// A move of t-0 from /a to /b has copied its only record, and is throttled. /backup has the topic without the record.
+class CopyOfAMove : public DivergedCopies, public testing::WithParamInterface<const char*> {
  protected:
-  void SetUp() override {}
+  void SetUp() override {
+    layout = GetParam();
+    start("/a,/b");
+    topic = create_topic(*node, "t");
+    node.reset();
+    copy_tree(volumes.shard("/a"), volumes.shard("/backup"), "");
+    start("/a,/b", {{"replica.alter.log.dirs.io.max.bytes.per.second", "1"}});
+    write("copied");
+    node->node().placement.move(partition(), second());
+    await([&] {
+      const auto copy = find_stored(second(), topic, 0);
+      return copy && second().log().view(*copy).end.value == 1 &&
+             second().log().progress().written >= second().appended_end();
+    });
+  }
+  /// Writes two records to the original and deletes the first two of its log, while /b is offline.
+  void trim_past_the_copy(const char* log_dirs) {
+    node.reset();
+    volumes.set_reachable("/b", false);
+    start(log_dirs);
+    write("later");
+    write("later");
+    delete_records_below(2);
+    node.reset();
+    volumes.set_reachable("/b", true);
+  }
 };
 
-TEST_F(CopyOfAMove, IsDeletedAfterACrashIfItsTopicWasDeletedDuringTheMove) {
-  node.emplace(TestNode::Settings{{"log.dirs", "/a,/b"}, {"replica.alter.log.dirs.io.max.bytes.per.second", "1"}},
-               volumes);
-  topic = create_topic(*node, "t");
-  write("copied");
-  node->node().placement.move(partition(), second());
-  await([&] {
-    const auto copy = find_stored(second(), topic, 0);
-    return copy && second().log().view(*copy).end.value == 1 &&
-           second().log().progress().written >= second().appended_end();
-  });
+TEST_P(CopyOfAMove, IsDeletedAfterACrashIfItsTopicWasDeletedDuringTheMove) {
   ASSERT_EQ(delete_topic(*node, "t"), protocol::ErrorCode::kNone);
   create_topic(*node, "later");  // saves the record of the directories
   ASSERT_TRUE(find_stored(second(), topic, 0));
@@ -184,6 +225,36 @@ TEST_F(CopyOfAMove, IsDeletedAfterACrashIfItsTopicWasDeletedDuringTheMove) {
   start("/a,/b");
   await([&] { return !find_stored(second(), topic, 0); });
 }
+
+TEST_P(CopyOfAMove, DoesNotBringBackRecordsThatWereDeletedWhileItWasOffline) {
+  trim_past_the_copy("/a,/b");
+  start("/a,/b");
+  node->node().placement.move(partition(), second());
+  await([&] { return &partition().store() == &second(); });
+  EXPECT_EQ(saved_files(), std::vector<std::string>{});
+  EXPECT_EQ(partition().view().start.value, 2);
+  EXPECT_EQ(partition().view().end.value, 3);
+  EXPECT_FALSE(CopyExtent::of(partition().view()).is_unfinished);
+}
+
+TEST_P(CopyOfAMove, IsSetAsideLikeAnyOtherOnceItWasServed) {
+  node.reset();
+  copy_tree(volumes.shard("/backup"), volumes.shard("/second-backup"), "");
+  start("/backup,/b");
+  await([&] { return node->node().registry.find(topic, 0) != nullptr && &partition().store() == &second(); });
+  EXPECT_FALSE(CopyExtent::of(partition().view()).is_unfinished);
+  write("only here");
+
+  trim_past_the_copy("/second-backup,/b");
+  start("/second-backup,/b");
+  await([&] { return !find_stored(second(), topic, 0); });
+  const std::vector<std::string> files = saved_files();
+  ASSERT_EQ(files.size(), 1U);
+  EXPECT_NE(files[0].find("only here"), std::string::npos);
+}
+
+INSTANTIATE_TEST_SUITE_P(Layouts, CopyOfAMove, testing::Values("commitlog", "partition"),
+                         [](const auto& test) { return std::string(test.param); });
 
 }  // namespace
 }  // namespace braid::broker::spare_copies_test
