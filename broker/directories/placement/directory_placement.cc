@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "broker/directories/limits.h"
+#include "broker/directories/placement/copy_opening.h"
 #include "broker/directories/placement/directory_choice.h"
 #include "broker/directories/placement/loss_reports.h"
 #include "broker/directories/placement/remote_continuation.h"
-#include "broker/directories/placement/stored_copy.h"
 #include "broker/logging/log.h"
 #include "broker/logging/warn_once.h"
 #include "broker/metadata/applied_metadata.h"
@@ -461,10 +461,7 @@ std::vector<Partition*> DirectoryPlacement::open_recorded(const Round& round) {
       const auto presence = is_damaged ? ReplicaPresence::kReturnedDamaged : ReplicaPresence::kReturned;
       if ((started_ || is_damaged) && !offline_.may_return(key, presence)) continue;
     }
-    Result<void> prepared = directories_return ? clear_unfinished_mark(*place.store, *place.stored) : protocol::ok();
-    if (prepared.has_value() && !metadata_.clustered())
-      prepared = continue_remote_log(*place.store, *place.stored, *topic, key.second);
-    if (prepared.has_error()) {
+    if (prepare_to_serve(*place.store, *place.stored, *topic, key.second, metadata_.clustered()).has_error()) {
       postponed_.insert(key);
       work_.fire();
       continue;

@@ -14,7 +14,6 @@
 #include "protocol/base/crc32c.h"
 #include "protocol/records/record_batch.h"
 #include "storage/errors.h"
-#include "storage/relocation/relocating_store.h"
 #include "storage/segment/segment_format.h"
 
 namespace braid::broker {
@@ -156,18 +155,6 @@ asio::awaitable<Result<StoredCopy::SavedFile>> StoredCopy::save_file(Offset from
   if (done.has_error()) co_return done.error();
   if (!exists()) co_return make_error_code(StorageErrc::unknown_partition);
   co_return saved;
-}
-
-Result<void> clear_unfinished_mark(HostedStore& store, storage::PartitionId stored) {
-  const CopyExtent copy = CopyExtent::of(store.log().view(stored));
-  if (!copy.is_unfinished) return protocol::ok();
-  store.tell_writer_soon();
-  store.log().keep_state(stored, copy.start, {});
-  const Result<storage::LogPosition> persisted = store.parts().relocation->layout().persist_state(stored);
-  // A full disk must not keep the partition offline. The next checkpoint then stores the change.
-  if (persisted.has_value() || persisted.error() == make_error_code(StorageErrc::disk_full)) return protocol::ok();
-  store.log().keep_state(stored, copy.start, kUnfinishedCopyState);
-  return persisted.error();
 }
 
 }  // namespace braid::broker

@@ -51,8 +51,4 @@ class StoredCopy {
   const std::int64_t size_bytes_;
 };
 
-/// Call this before a copy is served. An unfinished copy is served only after a restore or a loss, and its records are
-/// its own from then on. Fails like LogStore::reserve(), except on a full disk; the mark then stays.
-protocol::Result<void> clear_unfinished_mark(HostedStore& store, storage::PartitionId stored);
-
 }  // namespace braid::broker
